@@ -14,6 +14,8 @@ from fuzzfarm.targets.world.hosts import Host
 
 GRACE_S: Final = 60.0
 """Virtual seconds for which nodes remember deletions, so that runs see what comes behind that."""
+FORGET_S: Final = 200.0
+"""Virtual seconds for which nodes remember members that are gone."""
 _KEY: Final = b"key"
 
 
@@ -34,7 +36,7 @@ def reference() -> Implementation:
 
 
 def _make(host: Host, join: tuple[str, ...], secret: bytes = b"fuzzfarm") -> Node:
-    return Node(host, join, Settings(secret=secret, grace_s=GRACE_S))
+    return Node(host, join, Settings(secret=secret, grace_s=GRACE_S, forget_s=FORGET_S))
 
 
 def _hear(content: bytes) -> State | None:

@@ -1,18 +1,21 @@
-"""A cluster in a world of its own, and what its clients were promised."""
+"""A cluster in a world of its own, and the agreement that it has to reach."""
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable, Iterable
-from typing import Final, Protocol
+from typing import Final
 
-from fuzzfarm.targets.gossip.subjects import GRACE_S
+from fuzzfarm.targets.gossip.machine.places import Member, Place
+from fuzzfarm.targets.gossip.machine.promises import Promises
+from fuzzfarm.targets.gossip.subjects import FORGET_S
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.hosts import Host, World
 
 SETTLED_S: Final = 120.0
 """Virtual seconds within which a cluster agrees once nothing disturbs it. A death is noticed within
 35 seconds, and who was away is asked again by chance."""
+STEADY_S: Final = 5.0
+"""Virtual seconds for which an agreement has to last: news may still be on their way."""
 BUSIEST: Final = 200
 """Datagrams that a node sends in one second, at most, whatever happens."""
 HEARD_S: Final = 8.0
@@ -20,61 +23,6 @@ HEARD_S: Final = 8.0
 STRANGER: Final = "stranger"
 IDLE: Final = 20
 """Datagrams that a node sends in one second when there is no news."""
-
-
-class Member(Protocol):
-    """A node as the machine sees it."""
-
-    async def run(self) -> object:
-        """Take part in the cluster until it is cancelled."""
-
-    def members(self) -> dict[str, bool]:
-        """Name of each member → whether it is there."""
-
-
-class Keeper(Protocol):
-    """The store of a node."""
-
-    def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
-        """Write a key."""
-
-    def delete(self, key: str) -> None:
-        """Delete a key."""
-
-    def get(self, key: str) -> bytes | None:
-        """The value, if there is one."""
-
-
-@dataclasses.dataclass(slots=True, eq=False)
-class Place:
-    """A host of the cluster, and the node that runs on it; `life` counts those that did."""
-
-    host: Host
-    node: Member
-    life: int = 0
-    since_s: float = 0.0
-    """When its life began."""
-
-    @property
-    def name(self) -> str:
-        """Name of the member."""
-        return self.host.name
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Write:
-    """A value that was written, or None for a deletion."""
-
-    value: bytes | None
-    by: Place
-    life: int
-    end_s: float | None = None
-    """When it ends, in virtual seconds."""
-
-    @property
-    def stands(self) -> bool:
-        """Whether its writer is still the same, and there: otherwise it is gone with him."""
-        return self.by.host.is_running and self.by.life == self.life
 
 
 class Cluster:
@@ -86,20 +34,9 @@ class Cluster:
         self.world = World(seed)
         self.places: list[Place] = []
         self._make = make
-        self._settled: dict[str, Write] = {}
-        """Key → the write that counted when the cluster last agreed."""
-        self._since: dict[str, dict[Place, Write]] = {}
-        """Key → the last write of each writer since."""
-        self._ever: dict[str, dict[Place, Write]] = {}
-        """Key → the last write of each writer at all."""
-        self._agreed_s = 0.0
-        """When all agreed for the last time."""
-        self.clocks_were_set = False
-        self._written = 0
-        self._values: dict[bytes, tuple[Place, int]] = {}
-        """Value → who wrote it, and the number of the write."""
-        self._seen: dict[tuple[Place, int, str], tuple[Place, int]] = {}
-        """Node in one of its lives, and key → the write that it had last."""
+        self.promises = Promises(self.world.loop.time)
+        self.late_s = 0.0
+        """Longest delay of a link since the cluster last settled, in virtual seconds."""
         for number in range(count):
             host = self.world.host("abcdefgh"[number])
             self.places.append(Place(host, self._begin(host)))
@@ -107,30 +44,6 @@ class Cluster:
     def _begin(self, host: Host) -> Member:
         join = tuple(place.host.address for place in self.places if place.host is not host)
         return host.start(self._make, join)
-
-    # Clients
-
-    def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
-        """Write a value of so many bytes that nobody wrote before."""
-        self._written += 1
-        value = (b"%d" % self._written).ljust(size, b".")
-        self._values[value] = (place, self._written)
-        self._note(place, key, value, ttl_s)
-
-    def delete(self, place: Place, key: str) -> None:
-        """Delete a key."""
-        self._note(place, key, None, None)
-
-    def _note(self, place: Place, key: str, value: bytes | None, ttl_s: float | None) -> None:
-        store = _store(place)
-        if value is None:
-            store.delete(key)
-        else:
-            store.set(key, value, ttl_s)
-        end_s = None if ttl_s is None else self.world.loop.time() + ttl_s
-        write = Write(value, place, place.life, end_s)
-        for known in (self._since, self._ever):
-            known.setdefault(key, {})[place] = write
 
     # Mishaps
 
@@ -152,7 +65,8 @@ class Cluster:
             if sent > BUSIEST * len(self.places):
                 raise Violation("gossip: nodes talk without end", f"{sent} datagrams in {step_s} s")
             left_s -= step_s
-            self._look()
+            for place in self.running:
+                self.promises.look(place)
 
     def stranger(self) -> None:
         """Somebody who does not know the secret tries to take part."""
@@ -169,6 +83,27 @@ class Cluster:
             if other.node.members().get(place.name):
                 raise Violation("gossip: who said goodbye counts as there", other.name)
 
+    def stay_calm(self, seconds: float, *, but: Place | None = None) -> None:
+        """Let time pass for a cluster that agrees. Violation when anybody changes its mind about a
+        member; `but` is one that has just begun, which takes a moment."""
+        running = {place.name for place in self.running}
+        for _ in range(round(seconds)):
+            self.run(1.0)
+            for place in self.running:
+                seen = _seen(place)
+                if seen - running:
+                    raise Violation("gossip: a dead member is back", self._shown(place, seen))
+                if but is None and running - seen:
+                    told = self._shown(place, seen)
+                    raise Violation("gossip: a member counts as gone without a reason", told)
+
+    def must_have_forgotten(self) -> None:
+        """Violation when anybody still knows of a member that does not run."""
+        running = {place.name for place in self.running}
+        for place in self.running:
+            if gone := sorted(place.node.members().keys() - running):
+                raise Violation("gossip: a member is never forgotten", f"{place.name} knows {gone}")
+
     # What has to hold
 
     @property
@@ -182,28 +117,45 @@ class Cluster:
         self.world.network.heal()
         for place in self.places:
             place.host.resume()
-        self._wait(self._who_is_wrong)
-        if self.running and hasattr(self.running[0].node, "store"):
-            self._wait(self._what_differs)
-            self._judge()
-        before = self.world.network.datagrams
-        self.run(5.0)
+        now_s = self.world.loop.time
+        self.run(2 * self.late_s)  # a datagram that comes twice takes twice as long
+        self.late_s = 0.0
+        end_s = now_s() + SETTLED_S
+        self._wait(self._who_is_wrong, end_s)
+        whole_s = now_s() + STEADY_S
+        while True:
+            self._wait(self._what_is_wrong, end_s + self._forgetting_s())
+            before = self.world.network.datagrams
+            self.run(STEADY_S)
+            if self._what_is_wrong() is None:
+                break
         sent = self.world.network.datagrams - before
-        if sent > 5 * IDLE * len(self.places):
+        if sent > STEADY_S * IDLE * len(self.places):
             raise Violation("gossip: nodes have much to say, though nothing happens", f"{sent}")
+        self.promises.judge(self.running, whole_s)
 
-    def _wait(self, wrong: Callable[[], tuple[str, str] | None]) -> None:
-        left_s = SETTLED_S
+    def _forgetting_s(self) -> float:
+        """Virtual seconds for which the last write of a dead member may hide a key from those
+        only who have not forgotten that member yet."""
+        known = {frozenset(place.node.members()) for place in self.running}
+        return FORGET_S if len(known) > 1 else 0.0
+
+    def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
         while (found := wrong()) is not None:
-            if left_s <= 0:
+            if self.world.loop.time() >= end_s:
                 raise Violation(*found)
             self.run(1.0)
-            left_s -= 1.0
+
+    def _what_is_wrong(self) -> tuple[str, str] | None:
+        found = self._who_is_wrong()
+        if found is None and (told := self.promises.difference(self.running)):
+            return "gossip: a key differs between members for good", told
+        return found
 
     def _who_is_wrong(self) -> tuple[str, str] | None:
         running = {place.name for place in self.running}
         for place in self.running:
-            seen = {name for name, there in place.node.members().items() if there}
+            seen = _seen(place)
             if STRANGER in seen:
                 return "gossip: somebody takes part who does not know the secret", place.name
             if seen - running:
@@ -212,107 +164,11 @@ class Cluster:
                 return "gossip: a member that is there counts as gone", self._shown(place, seen)
         return None
 
-    def _look(self) -> None:
-        """Violation when a node has an older value of a writer than before."""
-        for place in self.running:
-            for key in self._ever:
-                if len(key) > 1 or not hasattr(place.node, "store"):
-                    continue
-                value = _get(place, key)
-                write = self._values.get(value or b"")
-                before = self._seen.get((place, place.life, key))
-                if write is None:
-                    continue
-                if before is not None and before[0] is write[0] and write[1] < before[1]:
-                    told = f"{key}: {place.name} has {_told(value)} again"
-                    raise Violation("gossip: a value that was overwritten comes back", told)
-                self._seen[place, place.life, key] = write
-
     def _shown(self, place: Place, seen: Iterable[str]) -> str:
         running = sorted(other.name for other in self.running)
         return f"{place.name} sees {sorted(seen)}, there are {running}"
 
-    def _keys(self) -> list[str]:
-        return sorted({*self._settled, *self._since})
 
-    def _what_differs(self) -> tuple[str, str] | None:
-        """A key that has another value here than there."""
-        first, *others = self.running
-        for key in self._keys():
-            value = _get(first, key)
-            # By clocks that differ, a value may have ended for some and not for others.
-            is_ending = self.clocks_were_set and self._ends(key)
-            for place in others:
-                other = _get(place, key)
-                if other != value and not (is_ending and None in (value, other)):
-                    told = f"{key}: {first.name} has {_told(value)}, {place.name} {_told(other)}"
-                    return "gossip: a key differs between members for good", told
-        return None
-
-    def _ends(self, key: str) -> bool:
-        """Whether a value that may count has an end."""
-        writes = [*self._since.get(key, {}).values(), self._settled.get(key)]
-        return any(write is not None and write.end_s is not None for write in writes)
-
-    def _judge(self) -> None:
-        """Violation when the value that all agree on is none of those that may count."""
-        now_s = self.world.loop.time()
-        for key in self._keys():
-            allowed = self._allowed(key, now_s)
-            value = _get(self.running[0], key)
-            if value not in allowed:
-                what = "a lost value" if value is None else "a value that is over"
-                told = f"{key}: {_told(value)}, not {' or '.join(map(_told, allowed))}"
-                raise Violation(f"gossip: all agree on {what}", told)
-        for key, writes in self._since.items():
-            value = _get(self.running[0], key)
-            for write in [*writes.values(), self._settled.get(key)]:
-                if write is not None and write.value == value:
-                    self._settled[key] = write
-                    break
-            else:
-                self._settled.pop(key, None)
-        self._since.clear()
-        self._agreed_s = now_s
-
-    def _allowed(self, key: str, now_s: float) -> list[bytes | None]:
-        """Values that may count: the last one of each writer since all agreed."""
-        is_exact = not self.clocks_were_set
-        since = list(self._since.get(key, {}).values())
-        before = self._settled.get(key)
-        writes = since or ([before] if before is not None else [])
-        found: list[bytes | None] = []
-        for write in writes:
-            found += _values(write, now_s, is_exact)
-            unheard = not write.stands
-            # Who has just begun, with a late clock, may write before he hears what there was.
-            uninformed = write.by.since_s > self._agreed_s and not is_exact
-            if unheard or uninformed:
-                found += _values(before, now_s, is_exact) if before is not None else [None]
-        if now_s - self._agreed_s > GRACE_S:
-            # Who was away for longer than deletions are remembered still has what he wrote.
-            found += [write.value for write in self._ever[key].values()]
-        return found or [None]
-
-
-def _values(write: Write, now_s: float, is_exact: bool) -> list[bytes | None]:
-    if not write.stands:
-        return [None]
-    if write.end_s is None:
-        return [write.value]
-    if abs(now_s - write.end_s) <= 1.0 or not is_exact:
-        return [write.value, None]
-    return [write.value if now_s < write.end_s else None]
-
-
-def _store(place: Place) -> Keeper:
-    store: Keeper = place.node.store  # type: ignore[attr-defined]  # who is asked for it has one
-    return store
-
-
-def _get(place: Place, key: str) -> bytes | None:
-    return _store(place).get(key)
-
-
-def _told(value: bytes | None) -> str:
-    return "nothing" if value is None else f"{value[:12]!r} of {len(value)} bytes"
+def _seen(place: Place) -> set[str]:
+    """Names of the members that are there for a node."""
+    return {name for name, there in place.node.members().items() if there}

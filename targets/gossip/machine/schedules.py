@@ -3,14 +3,44 @@
 from __future__ import annotations
 
 from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.gossip.machine.steps import KEYS, PLACES, Clients
-from fuzzfarm.targets.gossip.subjects import GRACE_S
+from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, PLACES, YEAR_S, Clients
+from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 
 
 class Schedules(Clients):
     """Mishaps that come in the worst order."""
+
+    has_outlived = False
+
+    @precondition(lambda self: not self.has_outlived)  # it takes as long as twenty other steps
+    @rule(one=PLACES, polite=st.booleans())
+    def outlive(self, one: int, polite: bool) -> None:
+        """A node is gone for good, and another one begins anew a little later: so they forget it at
+        different times."""
+        self.has_outlived = True
+        self.cluster.settle()
+        if polite:
+            self.leave(one, calm=False)
+        else:
+            self.kill(one)
+        self.cluster.run(NOTICED_S)
+        self.cluster.settle()
+        late = self.cluster.running[-1]
+        self.restart(self.cluster.places.index(late), moves=False)
+        self.cluster.stay_calm(NOTICED_S, but=late)
+        self.cluster.stay_calm(FORGET_S)
+        self.cluster.must_have_forgotten()
+
+    @rule(one=PLACES, moves=st.booleans(), years=st.integers(0, 2))
+    def upgrade(self, one: int, moves: bool, years: int) -> None:
+        """A node says goodbye and is back a moment later, in a cluster that has run for years."""
+        for number in range(len(self.cluster.places) if years else 0):
+            self.set_clock(number, years * YEAR_S)
+        self.leave(one, calm=False)
+        self.cluster.run(1.0)
+        self.restart(one, moves)
 
     @rule(one=PLACES, other=PLACES, dies=st.booleans())
     def answer_late(self, one: int, other: int, dies: bool) -> None:
@@ -18,19 +48,19 @@ class Schedules(Clients):
         if not self.can_write(one):
             return
         writer = self.place(one)
-        self.cluster.write(writer, "x", 1)
+        self.cluster.promises.write(writer, "x", 1)
         self.cluster.settle()
         if not writer.host.is_running:
             return
         link = self.link(one, other)
-        link.delay_s = 2.5
-        self.cluster.write(writer, "y", 1)
+        self.delay(one, other, 2.5)
+        self.cluster.promises.write(writer, "y", 1)
         self.cluster.run(2.0)
         if dies:
             self.restart(self.target(one, other), moves=False)
         else:
             link.delay_s = 0.001
-            self.cluster.write(writer, "y", 1)
+            self.cluster.promises.write(writer, "y", 1)
         self.cluster.run(4.0, step_s=0.2)
 
     @rule(one=PLACES, other=PLACES, key=KEYS, much=st.booleans())
@@ -43,7 +73,7 @@ class Schedules(Clients):
         away = places[self.target(one, other)]
         if much:
             self.fill(writer, range(150), 400)
-        self.cluster.write(writer, key, 1)
+        self.cluster.promises.write(writer, key, 1)
         if much:
             self.fill(writer, range(150, 300), 400)
         self.cluster.settle()
@@ -51,7 +81,7 @@ class Schedules(Clients):
             [away.host.address], [place.host.address for place in places if place is not away]
         )
         if writer.host.is_running:
-            self.cluster.delete(writer, key)
+            self.cluster.promises.delete(writer, key)
         self.cluster.run(GRACE_S + 5)
         self.cluster.world.network.heal()
         if much:

@@ -8,10 +8,12 @@ from typing import Any, ClassVar
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from fuzzfarm.targets.gossip.machine.cluster import Cluster, Place
+from fuzzfarm.targets.gossip.machine.cluster import Cluster
+from fuzzfarm.targets.gossip.machine.places import Place
+from fuzzfarm.targets.gossip.machine.promises import WATCHED
 
 PLACES = st.integers(0, 4)
-KEYS = st.sampled_from(("x", "y"))
+KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
 NOTICED_S = 40.0
 """Virtual seconds behind which every silence is noticed."""
@@ -67,6 +69,7 @@ class Mishaps(RuleBasedStateMachine):
     def delay(self, one: int, other: int, seconds: float) -> None:
         """Datagrams from one node to another come late, behind those of others."""
         self.link(one, other).delay_s = seconds
+        self.cluster.late_s = max(self.cluster.late_s, seconds)
 
     @rule(one=PLACES, other=PLACES, count=st.integers(1, 5), twice=st.booleans())
     def lose(self, one: int, other: int, count: int, twice: bool) -> None:
@@ -135,7 +138,7 @@ class Mishaps(RuleBasedStateMachine):
     def set_clock(self, one: int, seconds: float) -> None:
         """Somebody sets the clock of a machine."""
         self.place(one).host.skew_s += seconds
-        self.cluster.clocks_were_set = True
+        self.cluster.promises.clocks_were_set = True
 
     def teardown(self) -> None:
         """Whatever was done, the cluster settles in the end, and stays so."""
@@ -162,34 +165,34 @@ class Clients(Mishaps):
     def write(self, one: int, key: str, size: int, ttl: float | None) -> None:
         """Write a key; a large value does not travel with the gossip."""
         if self.can_write(one):
-            self.cluster.write(self.place(one), key, size, ttl)
+            self.cluster.promises.write(self.place(one), key, size, ttl)
 
     @rule(one=PLACES, other=PLACES, key=KEYS)
     def write_at_once(self, one: int, other: int, key: str) -> None:
         """Two nodes write a key in the same millisecond."""
         for number in (one, other):
             if self.can_write(number):
-                self.cluster.write(self.place(number), key, 1)
+                self.cluster.promises.write(self.place(number), key, 1)
 
     @rule(one=PLACES, key=KEYS, moves=st.booleans())
     def fail_early(self, one: int, key: str, moves: bool) -> None:
         """A node that has just begun to work dies, and is back at once."""
         self.restart(one, moves)
-        self.cluster.write(self.place(one), key, 1)
+        self.cluster.promises.write(self.place(one), key, 1)
         self.cluster.run(0.2)
         self.restart(one, moves)
-        self.cluster.write(self.place(one), key, 2000 if moves else 1)
+        self.cluster.promises.write(self.place(one), key, 2000 if moves else 1)
 
     @rule(one=PLACES, key=KEYS)
     def delete(self, one: int, key: str) -> None:
         """Delete a key, whoever wrote it."""
         if self.can_write(one):
-            self.cluster.delete(self.place(one), key)
+            self.cluster.promises.delete(self.place(one), key)
 
     def fill(self, place: Place, numbers: Iterable[int], size: int) -> None:
         """Write a key for each number."""
         for number in numbers:
-            self.cluster.write(place, f"many-{number}", size)
+            self.cluster.promises.write(place, f"many-{number}", size)
 
     @rule(one=PLACES, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
     def write_many(self, one: int, count: int, size: int) -> None:

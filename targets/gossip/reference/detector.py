@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
+from fuzzfarm.targets import faults
+
 MOST: Final = 8.0
 """Longest silence of a member that is there, in usual gaps."""
 PRIOR: Final = (5, 25.0)
@@ -52,7 +54,9 @@ class Detector:
     def is_alive(self, name: str, now_s: float) -> bool:
         """Whether it is there: at least two signs, the last one not too long ago."""
         signs = self._signs.get(name)
-        return signs is not None and signs.count > 1 and self.silence(name, now_s) <= MOST
+        if signs is None or (signs.count == 1 and not faults.on("hearsay-is-life")):
+            return False
+        return self.silence(name, now_s) <= MOST
 
     def silence(self, name: str, now_s: float) -> float:
         """Length of its silence, in usual gaps."""

@@ -17,7 +17,15 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "back-in-versions": Fault("an answer that comes late brings back what was overwritten"),
         "hears-old-tales": Fault("who has not heard of a deletion brings the entry back"),
         "forgets-without-trace": Fault("deletions are forgotten, and who was away never hears"),
+        "tells-all-at-once": Fault("an answer is larger than a datagram, and never arrives"),
+        "trusts-short-lists": Fault("a digest with too few numbers ends a node", checks=("bytes",)),
         # Who is there
+        "keeps-who-has-left": Fault("members that said goodbye are never forgotten"),
+        "learns-the-forgotten": Fault("nodes teach one another a dead member again, for ever"),
+        "hearsay-is-life": Fault("a dead member counts as there for whoever first hears of it"),
+        "goodbye-is-for-ever": Fault("a member that has left and is back still counts as gone"),
+        "refuses-the-future": Fault("a life that began a year after one's own is not believed"),
+        "takes-its-old-life": Fault("a node that hears of its earlier life goes on as that one"),
         "lives-by-the-second": Fault(
             "a node that is back within a second seems to be its old self"
         ),
@@ -35,6 +43,7 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "deletes-only-its-own": Fault("a key that somebody else wrote stays when it is deleted"),
         "first-come-wins": Fault("of two writes in one millisecond, each node takes another"),
         "trusts-its-clock": Fault("a write of a node whose clock is late is lost"),
+        "waits-for-the-writer": Fault("a value that has ended is read until its writer says so"),
         "small-copy-stays": Fault("a large value does not replace a small one"),
     }
 )

@@ -29,6 +29,8 @@ TALK: Final = 2
 """Datagrams that a talk may have behind the first."""
 ASKED_AT_ONCE: Final = 8
 """Large values that a node asks for in one round."""
+SEEKS: Final = 0.5
+"""Share of rounds in which a node tries an address to join at which it sees nobody."""
 LARGEST: Final = 64 << 20
 _LENGTH: Final = struct.Struct(">I")
 
@@ -83,6 +85,7 @@ class Node:
         """Member → since when it is gone."""
         self.store = Store(self._state, host.time, self.is_there, settings.small_bytes)
         self._transport: Any = None
+        self._subscribers: list[Callable[[], None]] = []
         self._asked: dict[str, asyncio.Task[None]] = {}
 
     # What others may ask
@@ -98,6 +101,16 @@ class Node:
         member = self._state.members.get(name)
         left = member is None or (member.has_left and not faults.on("does-not-hear-goodbyes"))
         return not left and self._detector.is_alive(name, self._now_s())
+
+    def subscribe(self, notify: Callable[[], None]) -> None:
+        """Have `notify` called whenever entries of others have arrived."""
+        self._subscribers.append(notify)
+
+    def spread(self) -> None:
+        """Talk to all members now, for news that cannot wait for their round."""
+        self._state.own.heartbeat += 1
+        addresses = [member.address for member in self._state.members.values()]
+        self._tell(Message(self._state.digest(), asks=TALK), *addresses)
 
     # The program
 
@@ -149,9 +162,11 @@ class Node:
         ]
         if others and chance.random() * (len(there) + 1) < len(others) and not self._gives_up():
             asked.append(chance.choice(others).address)
-        if self._join and (not there or chance.random() < 0.1) and not (there and self._gives_up()):
-            asked.append(chance.choice(self._join))
-        self._tell(Message(self._state.digest(self._silent(now_s)), asks=TALK), *asked)
+        if (not there or chance.random() < SEEKS) and not (there and self._gives_up()):
+            reached = {member.address for member in there}
+            if lost := [address for address in self._join if address not in reached]:
+                asked.append(chance.choice(lost))
+        self._tell(Message(self._state.digest(), asks=TALK), *asked)
         self._ask_for_large()
 
     @staticmethod
@@ -164,16 +179,11 @@ class Node:
             if self.is_there(name):
                 self._gone_s.pop(name, None)
             elif now_s - self._gone_s.setdefault(name, now_s) > self.settings.forget_s:
-                del self._state.members[name], self._gone_s[name]
+                if faults.on("keeps-who-has-left") and self._state.members[name].has_left:
+                    continue
+                del self._gone_s[name]
+                self._state.forget(name)
                 self._detector.forget(name)
-
-    def _silent(self, now_s: float) -> frozenset[str]:
-        """Members that are not spoken of any more: others may have forgotten them already, and
-        would learn of them anew."""
-        if not self._gone_s:
-            return frozenset()
-        limit_s = now_s - self.settings.forget_s / 2
-        return frozenset(name for name, gone_s in self._gone_s.items() if gone_s < limit_s)
 
     # Datagrams
 
@@ -198,11 +208,13 @@ class Node:
         alive, is_behind = self._state.signs(message.digest)
         for name in alive:
             self._detector.note(name, now_s)
-        silent = self._silent(now_s)
-        news = self._state.news(message.digest, MOST_BYTES, silent)
+        news = self._state.news(message.digest, MOST_BYTES)
         left = TALK if self._state.is_excited else message.asks - 1
         if left >= 0 and (news or is_behind or left):
-            self._tell(Message(self._state.digest(silent), news, left), source)
+            self._tell(Message(self._state.digest(), news, left), source)
+        if message.news:
+            for notify in self._subscribers:
+                notify()
 
     # Large values
 

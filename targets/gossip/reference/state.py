@@ -14,7 +14,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import random
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets import faults
@@ -27,6 +27,9 @@ GONE: Final = "TS:"
 """Beginning of a value that says when the key was deleted."""
 FAREWELL: Final = 1 << 62
 """Heartbeat of a member that has left."""
+FORGOTTEN: Final = 1000
+"""Number of forgotten lives whose last heartbeat is kept."""
+_YEAR_MS: Final = 365 * 86_400_000
 
 
 @dataclasses.dataclass(slots=True)
@@ -88,6 +91,8 @@ class State:
         """Number of changes of entries so far."""
         self._gone: collections.deque[tuple[float, Member, str, int]] = collections.deque()
         """Deletions in the order in which this node heard of them: when, whose, key and version."""
+        self._forgotten: dict[tuple[str, int], int] = {}
+        """Name and generation of a member that was forgotten → its last heartbeat."""
 
     @property
     def is_excited(self) -> bool:
@@ -115,22 +120,31 @@ class State:
                 if not faults.on("forgets-without-trace"):
                     member.floor = max(member.floor, version)
 
-    def digest(self, silent: Container[str] = ()) -> dict[str, Known]:
-        """Knowledge of this node in numbers, by member; nothing of those that are `silent`."""
+    def forget(self, name: str) -> None:
+        """Forget a member. Others do so at other times, and would teach it to one another for
+        ever: only a later heartbeat brings it back."""
+        member = self.members.pop(name)
+        self.changes += 1
+        if not faults.on("learns-the-forgotten"):
+            self._forgotten[name, member.generation] = member.heartbeat
+        if len(self._forgotten) > FORGOTTEN:
+            del self._forgotten[next(iter(self._forgotten))]
+
+    def digest(self) -> dict[str, Known]:
+        """Knowledge of this node in numbers, by member."""
         return {
             member.name: (member.generation, member.heartbeat, member.top, member.floor)
             for member in self.members.values()
-            if member.name not in silent
         }
 
-    def news(
-        self, digest: Mapping[str, Known], room_bytes: int, silent: Container[str] = ()
-    ) -> list[Delta]:
-        """News for a node with this digest, as much as there is room for."""
+    def news(self, digest: Mapping[str, Known], room_bytes: int) -> list[Delta]:
+        """News for a node with this digest, as much as there is room for. Members that it knows
+        come first: it may have forgotten the others, and take nothing of them."""
         found = []
-        for member in self.members.values():
-            if member.name in silent:
-                continue
+        members: Iterable[Member] = self.members.values()
+        if not self.members.keys() <= digest.keys():
+            members = sorted(members, key=lambda one: (one.name not in digest, one is not self.own))
+        for member in members:
             known = digest.get(member.name)
             if known is not None and known[0] == member.generation and known[2] == member.top:
                 continue
@@ -142,7 +156,7 @@ class State:
                 if entry.version <= since:
                     continue
                 room_bytes -= OVERHEAD_BYTES + len(key) + len(entry.value or "")
-                if room_bytes < 0:
+                if room_bytes < 0 and not faults.on("tells-all-at-once"):
                     break
                 entries.append((key, entry.version, entry.value))
                 reached = entry.version
@@ -171,7 +185,9 @@ class State:
         for name, (generation, heartbeat, top, _) in digest.items():
             member = self.members.get(name)
             if member is None:
-                is_behind = True
+                if heartbeat > self._forgotten.get((name, generation), -1):
+                    self._forgotten.pop((name, generation), None)
+                    is_behind = True
                 continue
             if member is self.own:
                 self._defend(generation)
@@ -198,19 +214,31 @@ class State:
         if generation > self.own.generation and not faults.on("stays-in-the-past"):
             # By chance, as a life before this one may have done the same a moment ago.
             self.own.generation = generation + self._chance.randint(1, 1 << 30)
+        elif generation < self.own.generation and faults.on("takes-its-old-life"):
+            self.own.generation = generation
 
     def _member(self, delta: Delta) -> Member | None:
         """The member that a delta is about; None when it is old, or does not begin at the
         beginning."""
         member = self.members.get(delta.name)
+        if member is None and (delta.name, delta.generation) in self._forgotten:
+            return None
         if member is None or delta.generation > member.generation:
             if delta.since and not faults.on("takes-gaps"):
                 return None  # an answer to an earlier life of this node
-            address = delta.address
-            if member is not None and faults.on("name-keeps-address"):
-                address = member.address
-            member = Member(delta.name, address, delta.generation, floor=delta.floor)
+            if (
+                faults.on("refuses-the-future")
+                and delta.generation > self.own.generation + _YEAR_MS
+            ):
+                return None
+            before = member
+            member = Member(delta.name, delta.address, delta.generation, floor=delta.floor)
+            if before is not None and faults.on("name-keeps-address"):
+                member.address = before.address
+            if before is not None and before.has_left and faults.on("goodbye-is-for-ever"):
+                member.heartbeat = FAREWELL
             self.members[delta.name] = member
+            self.changes += 1
         return member if delta.generation == member.generation else None
 
     def _learn(self, member: Member, delta: Delta) -> None:

@@ -165,7 +165,8 @@ class Store:
         last = self._last(key)
         if last is None or not self._is_there(last.by):
             return None
-        return None if last.end_ms and last.end_ms <= self._now_ms() else last
+        has_ended = 0 < last.end_ms <= self._now_ms() and not faults.on("waits-for-the-writer")
+        return None if has_ended else last
 
 
 def _read(name: str, text: str | None) -> Write | None:

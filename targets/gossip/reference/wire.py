@@ -60,9 +60,12 @@ def decode(key: bytes, data: bytes) -> Message | None:
         return None
     try:
         digest, news, asks = json.loads(content.decode())
-        for generation, heartbeat, top, floor in digest.values():
+        if type(asks) is not int:
+            return None
+        checked = () if faults.on("trusts-short-lists") else digest.values()
+        for generation, heartbeat, top, floor in checked:
             if not type(generation) is type(heartbeat) is type(top) is type(floor) is int:
                 return None
-        return Message(digest, tuple(map(delta_of, news)), int(asks))
+        return Message(digest, tuple(map(delta_of, news)), asks)
     except (ValueError, TypeError, AttributeError, RecursionError):
         return None

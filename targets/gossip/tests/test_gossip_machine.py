@@ -39,6 +39,17 @@ SHOWN = {
         *(("write", WRITE[1] | B), SETTLE, ("write", WRITE[1] | A)),
     ],
     "small-copy-stays": [("write", WRITE[1] | A), ("write", WRITE[1] | A | {"size": 2000})],
+    "tells-all-at-once": [("write_many", A | {"count": 300, "size": 400})],
+    "keeps-who-has-left": [("outlive", A | {"polite": True})],
+    "learns-the-forgotten": [("outlive", A | {"polite": False})],
+    "hearsay-is-life": [("outlive", A | {"polite": False})],
+    "goodbye-is-for-ever": [("upgrade", A | {"moves": False, "years": 0})],
+    "refuses-the-future": [("upgrade", A | {"moves": False, "years": 2})],
+    "takes-its-old-life": [("upgrade", A | {"moves": False, "years": 0})],
+    "waits-for-the-writer": [
+        *(("write", WRITE[1] | A | {"ttl": 15.0}), SETTLE),
+        *(("pause", A), ("wait", {"seconds": 40.0})),
+    ],
 }
 """Fault → the steps that show it."""
 
@@ -58,7 +69,7 @@ def play(fault: str) -> None:
         cluster.teardown()
 
 
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize("name", [name for name in FAULTS if not FAULTS[name].checks])
 def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
     play(name)
     with faults.planted(name), pytest.raises(Violation):
@@ -93,6 +104,7 @@ def test_the_reference_survives() -> None:
         (b'[{},[["b",["h",1],5,0,1,1,0,[["k",2,"v"]]]],0]', False),
         (b'[{"b":[5,3,0]},[],0]', False),
         (b'[{"b":[5,3,0,true]},[],0]', False),
+        (b"[{},[],Infinity]", False),
         (b"[" * 5000, False),
         (b"\xff", False),
     ],

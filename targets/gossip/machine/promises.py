@@ -1,0 +1,162 @@
+"""The model of the store: what clients wrote, and which values nodes may show because of it."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from fuzzfarm.targets.gossip.machine.places import Place
+from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
+from fuzzfarm.targets.oracles import Violation
+
+WATCHED: Final = ("x", "y")
+"""Keys that are looked at all the time; others only when the cluster has settled."""
+ROUNDING_S: Final = 0.01
+"""Virtual seconds around the end of a value in which it may be there or not."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Write:
+    """A value that was written, or None for a deletion."""
+
+    value: bytes | None
+    number: int
+    """Number of writes before it, of all keys."""
+    by: Place
+    life: int
+    end_s: float | None = None
+    """Virtual second at which it ends."""
+
+    @property
+    def stands(self) -> bool:
+        """Whether the life of its writer goes on: a value is gone with it."""
+        return self.by.host.is_running and self.by.life == self.life
+
+
+class Promises:
+    """All writes to a cluster; `now_s` gives virtual seconds."""
+
+    def __init__(self, now_s: Callable[[], float]) -> None:
+        self.clocks_were_set = False
+        self._now_s = now_s
+        self._count = 0
+        self._writes: dict[str, list[Write]] = {}
+        """Key → its writes, the oldest first."""
+        self._values: dict[bytes | None, Write] = {}
+        self._settled: dict[str, Write | None] = {}
+        """Key → the write whose value it had when the cluster last agreed; None: it had none."""
+        self._agreed_s = 0.0
+        self._agreed_count = 0
+        """Number of writes before the cluster last agreed."""
+        self._seen: dict[tuple[Place, int, str], Write] = {}
+        """Node in one of its lives, and key → the write that it showed last."""
+
+    def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
+        """Write a value of so many bytes that nobody wrote before."""
+        value = (b"%d" % self._count).ljust(size, b".")
+        place.store.set(key, value, ttl_s)
+        self._values[value] = self._note(place, key, value, ttl_s)
+
+    def delete(self, place: Place, key: str) -> None:
+        """Delete a key."""
+        place.store.delete(key)
+        self._note(place, key, None, None)
+
+    def _note(self, place: Place, key: str, value: bytes | None, ttl_s: float | None) -> Write:
+        end_s = None if ttl_s is None else self._now_s() + ttl_s
+        write = Write(value, self._count, place, place.life, end_s)
+        self._count += 1
+        self._writes.setdefault(key, []).append(write)
+        return write
+
+    def look(self, place: Place) -> None:
+        """Violation when a node shows a value that has ended, or an older one of a writer than it
+        did before."""
+        for key in filter(self._writes.__contains__, WATCHED):
+            write = self._values.get(place.store.get(key))
+            before = self._seen.get((place, place.life, key))
+            if write is None:
+                if before is not None and before.by.name not in place.node.members():
+                    del self._seen[place, place.life, key]  # it will hear of that writer anew
+                continue
+            if self._has_ended(write):
+                told = f"{key}: {place.name} has {_told(write.value)}"
+                raise Violation("gossip: a value outlives its end", told)
+            if before is not None and self._is_older(write, before):
+                told = f"{key}: {place.name} has {_told(write.value)} again"
+                raise Violation("gossip: a value that was overwritten comes back", told)
+            self._seen[place, place.life, key] = write
+
+    def _has_ended(self, write: Write) -> bool:
+        """Whether a value has ended by every clock."""
+        if write.end_s is None or self.clocks_were_set:
+            return False
+        return self._now_s() > write.end_s + ROUNDING_S
+
+    def _is_older(self, write: Write, other: Write) -> bool:
+        """Whether a node can tell that a write came before another one of its writer. Lives are
+        numbered by the clock, so one that was set back hides their order for a moment."""
+        is_ordered = write.life == other.life or not self.clocks_were_set
+        return write.by is other.by and is_ordered and write.number < other.number
+
+    def difference(self, running: Sequence[Place]) -> str:
+        """A key that has another value here than there, in words; empty: there is none."""
+        for key in self._writes:
+            shown = {place.store.get(key): place.name for place in running}
+            if self.clocks_were_set and any(map(self._has_an_end, shown)):
+                shown.pop(None, None)  # it has ended by some clocks only
+            if len(shown) > 1:
+                return f"{key}: " + ", ".join(f"{who} has {_told(it)}" for it, who in shown.items())
+        return ""
+
+    def _has_an_end(self, value: bytes | None) -> bool:
+        return value in self._values and self._values[value].end_s is not None
+
+    def judge(self, running: Sequence[Place], whole_s: float) -> None:
+        """Violation when a value that all agree on is none of those that may count. `whole_s` is
+        the virtual second since which all have heard one another again."""
+        for key in self._writes:
+            allowed = self._allowed(key, whole_s - self._agreed_s)
+            value = next(filter(None, (place.store.get(key) for place in running)), None)
+            if value not in allowed:
+                what = "a lost value" if value is None else "a value that is over"
+                told = f"{key}: {_told(value)}, not {' or '.join(sorted(map(_told, allowed)))}"
+                raise Violation(f"gossip: all agree on {what}", told)
+            self._settled[key] = self._values.get(value)
+        self._agreed_s, self._agreed_count = self._now_s(), self._count
+
+    def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:
+        """Values that may count behind mishaps that lasted so many virtual seconds: the last one of
+        each writer since all agreed, and the one before where that may have survived them."""
+        since = [write for write in self._writes[key] if write.number >= self._agreed_count]
+        before = self._outcomes(self._settled[key]) if key in self._settled else set()
+        last = {write.by: write for write in since}.values()
+        found = {value for write in last for value in self._outcomes(write)}
+        # Nobody may have heard of a write whose writer is gone. A deletion, or an end, may be
+        # forgotten before the owner of the older value is back.
+        if all(
+            not one.stands or (apart_s > GRACE_S and None in self._outcomes(one)) for one in last
+        ):
+            found |= before
+        if self.clocks_were_set:
+            # A late clock loses against what its writer has not heard of yet, or has forgotten.
+            is_new = any(write.by.since_s >= self._agreed_s for write in last)
+            if is_new or apart_s > FORGET_S or None in before:
+                found |= before
+            if any(None in self._outcomes(write) for write in since):
+                found.add(None)
+        return found
+
+    def _outcomes(self, write: Write | None) -> set[bytes | None]:
+        """Values that a key may have if this write counts."""
+        if write is None or not write.stands or self._has_ended(write):
+            return {None}
+        if write.end_s is None:
+            return {write.value}
+        may_have_ended = self.clocks_were_set or self._now_s() >= write.end_s - ROUNDING_S
+        return {write.value, None} if may_have_ended else {write.value}
+
+
+def _told(value: bytes | None) -> str:
+    return "nothing" if value is None else f"{value[:12]!r} of {len(value)} bytes"
