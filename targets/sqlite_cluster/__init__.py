@@ -21,7 +21,7 @@ TARGET = Target(
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",
             summary="the farm's own node: most others elect it, and have each row before it counts",
-            instrument=(f"{ME}.reference.database", f"{ME}.reference.node"),
+            instrument=tuple(f"{ME}.reference.{name}" for name in ("ballots", "database", "node")),
         ),
     },
     checks={

@@ -64,7 +64,12 @@ class Process:
         """A new connection of a client. `pymysql.MySQLError` when there is none to be had."""
         host, port = self.place
         return pymysql.connect(
-            host=host, port=port, user="fuzz", connect_timeout=ANSWER_S, read_timeout=ANSWER_S
+            host=host,
+            port=port,
+            user="fuzz",
+            connect_timeout=ANSWER_S,
+            read_timeout=ANSWER_S,
+            ssl_disabled=True,  # nodes offer none, and the client would read all certificates first
         )
 
     def ask(self, statement: str, *values: str) -> Sequence[tuple[Any, ...]]:

@@ -1,6 +1,6 @@
 """The program of a node: it follows the primary, or becomes it when most others agree.
 
-Who is there is known by gossip, and so is the primary: its claim is an entry of the gossip's store.
+Who is there is known by gossip; candidacies, votes and the primary's claim are entries of its store.
 Each primary has an epoch, for which most nodes voted; a node that has heard of a later epoch takes
 nothing of an earlier one. A write counts once most nodes have it on disk.
 """
@@ -16,6 +16,7 @@ from typing import Any, Final, Protocol
 
 from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip.reference import node as gossip
+from fuzzfarm.targets.sqlite_cluster.reference.ballots import Ballots, Candidacy
 from fuzzfarm.targets.sqlite_cluster.reference.database import Database, Entry
 
 PORT: Final = 5001
@@ -61,6 +62,7 @@ class Node:
         self.role = "replica"
         self._host = host
         self._others = others
+        self._ballots = Ballots(self.gossip, host.name, others, self._vote)
         self._heard_s = -math.inf
         """When the primary was heard last."""
         self._waits_s = host.monotonic()
@@ -140,16 +142,17 @@ class Node:
         return sorted(there).index(self._host.name)
 
     async def _stand(self) -> None:
-        """Ask all others for their vote, once most have said that they would give it: an epoch
-        that nobody wants must not begin."""
+        """Stand for the next epoch, once most nodes have said that they would vote for it: an
+        epoch that nobody wants must not begin."""
         database, epoch = self.database, self.database.epoch + 1
+        enough = 1 if faults.on("needs-no-votes") else self._majority
         self._waits_s = self._host.monotonic()
-        if not faults.on("stands-without-asking") and not await self._wins(epoch, trial=True):
+        if not faults.on("stands-without-asking") and not await self._is_wanted(epoch, enough):
             return
         if database.epoch >= epoch:
             return
         database.begin(epoch, self._host.name)
-        if await self._wins(epoch, trial=False) and database.epoch == epoch:
+        if await self._ballots.wins(epoch, database.last, enough) and database.epoch == epoch:
             self._lead()
 
     def _lead(self) -> None:
@@ -165,13 +168,10 @@ class Node:
         for name in self._others:
             self._feed(name)
 
-    async def _wins(self, epoch: int, *, trial: bool) -> bool:
-        """Whether most nodes vote for this one in an epoch; in a trial they only say so."""
-        question = {
-            **{"kind": "vote", "epoch": epoch, "trial": trial},
-            **{"from": self._host.name, "last": self.database.last},
-        }
-        enough = 1 if faults.on("needs-no-votes") else self._majority
+    async def _is_wanted(self, epoch: int, enough: int) -> bool:
+        """Whether `enough` nodes would vote for this one. They are asked on the way that rows
+        take: gossip also reaches those that a primary could not feed."""
+        question = {"kind": "trial", "epoch": epoch, "last": self.database.last}
         asked = [asyncio.create_task(self._ask(name, question)) for name in self._others]
         try:
             while (votes := 1 + sum(map(_agrees, asked))) < enough:
@@ -244,7 +244,7 @@ class Node:
             question = json.loads(await reader.readline() or "null")
             if question is not None:
                 answer = (
-                    self._vote(question) if question["kind"] == "vote" else self._follow(question)
+                    self._try(question) if question["kind"] == "trial" else self._follow(question)
                 )
                 writer.write(json.dumps(answer).encode() + b"\n")
                 await writer.drain()
@@ -272,23 +272,29 @@ class Node:
         if not faults.on("stops-too-late"):
             self._take("replica")
 
-    def _vote(self, question: Mapping[str, Any]) -> dict[str, Any]:
+    def _could_follow(self, last: tuple[int, ...]) -> bool:
+        """Whether this node has a vote for one whose log ends so."""
+        is_complete = last >= self.database.last or faults.on("votes-for-anybody")
+        return self.database.is_member and is_complete
+
+    def _try(self, question: Mapping[str, Any]) -> dict[str, Any]:
+        """The answer to one who asks whether this node would vote for it."""
+        led = self.role == "primary" or self._host.monotonic() - self._heard_s < PATIENCE_S / 2
+        is_later = question["epoch"] > self.database.epoch
+        ok = is_later and not led and self._could_follow(tuple(question["last"]))
+        return {"epoch": self.database.epoch, "ok": ok}
+
+    def _vote(self, candidacy: Candidacy) -> bool:
+        """Whether this node votes for a candidate; a vote is on disk before it is told."""
         database = self.database
-        if not database.is_member:
-            return {"epoch": database.epoch, "ok": False}
-        complete = tuple(question["last"]) >= database.last or faults.on("votes-for-anybody")
-        if question["trial"]:
-            led = self.role == "primary" or self._host.monotonic() - self._heard_s < PATIENCE_S / 2
-            is_later = question["epoch"] > database.epoch
-            return {"epoch": database.epoch, "ok": complete and is_later and not led}
-        if question["epoch"] > database.epoch:
-            self._enter(question["epoch"])
-        is_free = database.vote in ("", question["from"]) or faults.on("votes-twice")
-        ok = question["epoch"] == database.epoch and complete and is_free
+        if database.is_member and candidacy.epoch > database.epoch:
+            self._enter(candidacy.epoch)
+        is_free = database.vote in ("", candidacy.name) or faults.on("votes-twice")
+        ok = candidacy.epoch == database.epoch and is_free and self._could_follow(candidacy.last)
         if ok:
-            database.begin(database.epoch, question["from"])
+            database.begin(database.epoch, candidacy.name)
             self._waits_s = self._host.monotonic()
-        return {"epoch": database.epoch, "ok": ok}
+        return ok
 
     def _follow(self, question: Mapping[str, Any]) -> dict[str, Any]:
         database, known = self.database, question["known"]
