@@ -24,6 +24,7 @@ from fuzzfarm.targets.kv.sendable import Said, sendable
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared, own_only
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Hung, Line, Refusal, Reply, encode
+from fuzzfarm.targets.kv.values import FEW
 from fuzzfarm.targets.oracles import Violation
 
 AGAIN: Final = 2
@@ -291,8 +292,13 @@ class Match:
             asked = [((command, key, *rest), _ANY_ORDER.get(bytes(type_), PLAIN))]
             if type_ == b"stream":
                 asked.append(((b"XINFO", b"GROUPS", key), PLAIN))
+            elif type_ == b"hash" and repertoire.current().has((b"HTTL",)):
+                ends = (b"HTTL", key, b"FIELDS", b"%d" % len(FEW), *FEW)
+                asked.append((ends, Terms(slack=2 + self.slow_ms // 1000)))
             for question, terms in asked:
                 mine, theirs = self.subject.ask(*question), self.pair.judge.ask(*question)
+                if isinstance(mine, Refusal) and mine.startswith(_LACKS):
+                    continue
                 what = difference(mine, theirs, terms)
                 if what and not is_excused(question, mine, theirs, claimed=self._claimed):
                     return type_.decode(), what, f"{name.decode()}: {_both(mine, theirs)}"

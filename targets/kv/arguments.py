@@ -14,6 +14,12 @@ OPTION: Final = 0.3
 """Share of commands in which an optional argument is there."""
 WRONG_COUNT: Final = 0.03
 """Share of numbers of keys or fields that are not those of what follows."""
+REORDERED: Final = 0.3
+"""Share of options that change places with a neighbour."""
+BOTH: Final = 0.04
+"""Share of choices between options in which two are taken."""
+SMALL_LETTERS: Final = 0.04
+"""Share of options that are written in small letters."""
 BY_CHANCE: Final = frozenset({"SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER"})
 """Commands that take members by chance,"""
 EVERYTHING: Final = b"1000"
@@ -49,13 +55,17 @@ class Writer:
         return [*self.command.words, *self._all(self.command.arguments)]
 
     def _all(self, arguments: Sequence[Argument]) -> list[bytes]:
-        found: list[bytes] = []
+        found: list[list[bytes]] = []
+        options = 0  # at the end of what was found
         for argument in arguments:
             if argument.optional and not self.draw.chance(self._share()):
                 continue
             if self._is_sent(argument):
-                found += self._one(argument)
-        return found
+                options = options + 1 if _is_option(argument) else 0
+                moves = options > 1 and self.draw.chance(REORDERED)
+                back = self.draw.integer(1, options - 1) if moves else 0
+                found.insert(len(found) - back, self._one(argument))
+        return [word for words in found for word in words]
 
     def _is_sent(self, argument: Argument) -> bool:
         return argument.name not in NOT_SENT and self._repertoire.takes(argument)
@@ -75,7 +85,8 @@ class Writer:
         found: list[bytes] = []
         for turn in range(times):
             if argument.token and (turn == 0 or argument.repeats_token):
-                found.append(UNITS.get(argument.token, argument.token))
+                token = UNITS.get(argument.token, argument.token)
+                found.append(token.lower() if self.draw.chance(SMALL_LETTERS) else token)
             found += self._plain(argument)
         return found
 
@@ -92,7 +103,8 @@ class Writer:
                 return []
             case "oneof":
                 parts = [part for part in argument.parts if self._is_sent(part)]
-                return self._one(self.draw.choice(parts)) if parts else []
+                times = bool(parts) * (1 + (_is_option(argument) and self.draw.chance(BOTH)))
+                return [word for _ in range(times) for word in self._one(self.draw.choice(parts))]
             case "block":
                 if argument.name == "streams":
                     self._count = some(self.draw, 1, 2)
@@ -113,6 +125,12 @@ class Writer:
         return [values.text(self.draw)]
 
 
+def _is_option(argument: Argument) -> bool:
+    """Whether an argument may be left out, and is known by a word instead of its place."""
+    is_named = argument.token or (argument.parts and all(part.token for part in argument.parts))
+    return argument.optional and bool(is_named)
+
+
 class Stream:
     """The entries that a dialog has put into streams: their ids grow."""
 
@@ -123,6 +141,10 @@ class Stream:
         """An id for a new entry, seldom one that is too low."""
         if draw.chance(0.05):
             return draw.choice((b"0-0", b"1-*", b"1", b"5-5", b"x"))
+        return self.new()
+
+    def new(self) -> bytes:
+        """An id above all that were given."""
         self.last += 1
         return b"%d-0" % self.last
 

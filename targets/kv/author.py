@@ -12,6 +12,7 @@ from fuzzfarm.targets.kv.arguments import Stream, Writer
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
 from fuzzfarm.targets.kv.repertoire import LEAST, Repertoire
+from fuzzfarm.targets.kv.stocks import Lines, stock
 
 MOST_STEPS: Final = 24
 THEMES: Final = (
@@ -36,8 +37,12 @@ FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
     "hyperloglog": ("PFADD",),
 }
 """Commands that put something there for others to work on; groups read, and entries go."""
-GROUPED: Final = 0.5
-"""Share of dialogs about streams that begin with a group: few would come to have one that works."""
+STOCKED: Final = 0.7
+"""Share of dialogs that begin with full keys."""
+BRIEF_STEPS: Final = 4
+"""Most steps behind that, as a rule: the first difference hides all later ones."""
+GROUPED: Final = 0.6
+"""Share of full streams that have a group: few would come to have one that works."""
 EXPIRING: Final = 0.7
 """Share of values ending soon that are waited for, then written before anybody reads them."""
 
@@ -50,8 +55,6 @@ class Author:
         self._known = known
         self._themes = themes
         self._stream = Stream()
-        self._grouped = b""
-        """Key of the stream that has a group; empty: none was made on purpose."""
         self.steps: list[Step] = []
 
     def go_on(self, speaker: int = 1) -> None:
@@ -78,30 +81,33 @@ class Author:
             if following is not None:
                 self.say(following, theme, speaker, touched[0])
 
-    def begin_group(self) -> None:
-        """Put entries into a stream, and make a group that reads some, or none; then others go."""
-        if {"XADD", "XGROUP CREATE", "XREADGROUP"} & self._known.lacks:
-            return
+    def stock_up(self, theme: str) -> None:
+        """Fill the usual key of a theme, and often a second one."""
+        draw = self._draw
+        keys = sorted(set(values.KEYS[theme]))[: draw.integer(1, 2)]
+        grouped = draw.chance(GROUPED)
+        for key in keys:
+            lines = self._entries(key, grouped) if theme == "stream" else stock(draw, theme, key)
+            self.steps += [Send(words) for words in lines if self._known.has(words)]
+
+    def _entries(self, key: bytes, grouped: bool) -> Lines:
+        """Commands that fill a stream; a group may read some entries, and others may go."""
         draw, group = self._draw, values.GROUPS[0]
-        key = self._grouped = self._key("stream")
-        lines: list[tuple[bytes, ...]] = [
-            (b"XADD", key, self._stream.following(draw), b"a", b"1")
-            for _ in range(draw.integer(2, 5))
+        lines: Lines = [
+            (b"XADD", key, self._stream.new(), b"a", b"1") for _ in range(draw.integer(1, 5))
         ]
-        lines.append((b"XGROUP", b"CREATE", key, group, b"0"))
-        if draw.chance(0.5):
+        if grouped:
             count = b"%d" % draw.integer(1, 3)
             reads = (b"XREADGROUP", b"GROUP", group, b"c", b"COUNT", count, b"STREAMS", key, b">")
-            goes = (b"XDEL", key, self._stream.known(draw))
-            lines += [reads, draw.choice((goes, (b"XTRIM", key, b"MAXLEN", count))), reads]
-        self.steps += [Send(words) for words in lines]
+            goes = ((b"XDEL", key, self._stream.known(draw)), (b"XTRIM", key, b"MAXLEN", count))
+            life = [(b"XGROUP", b"CREATE", key, group, b"0"), reads, draw.choice(goes), reads]
+            lines += life[: draw.choice((1, 1, 2, 2, 3, 4))]
+        return lines
 
     def _key(self, theme: str) -> bytes:
         """A key of the theme, seldom another one."""
         if self._draw.chance(0.06):
             return self._draw.choice(values.NAMES)
-        if theme == "stream" and self._grouped and self._draw.chance(0.7):
-            return self._grouped
         return self._draw.choice(values.KEYS[theme])
 
     def _filler(self, theme: str) -> Command | None:
@@ -127,10 +133,12 @@ def build(draw: Draw) -> bytes:
     if draw.chance(0.25):
         themes.append(draw.choice(possible))
     author = Author(draw, known, themes)
-    if "stream" in themes and draw.chance(GROUPED):
-        author.begin_group()
+    stocked = draw.chance(STOCKED)
+    for theme in dict.fromkeys(themes) if stocked else ():
+        author.stock_up(theme)
     speakers = draw.choice((1, 1, 1, 1, 1, 1, 2, 3))
-    for _ in range(1 + some(draw, 1, MOST_STEPS)):
+    brief = stocked and speakers == 1 and draw.chance(0.7)
+    for _ in range(1 + some(draw, 1, BRIEF_STEPS if brief else MOST_STEPS)):
         speaker = draw.integer(1, speakers)
         if speakers > 1 and draw.chance(0.3):
             _transact(draw, author, speaker)

@@ -88,6 +88,15 @@ def is_sent(group: str, name: str) -> bool:
     return group in GROUPS and name not in NEVER and name.partition(" ")[0] not in NEVER
 
 
+def command_of(words: Sequence[bytes], commands: Mapping[str, Command]) -> Command | None:
+    """The command that these words are, with its subcommand; None: none that is sent."""
+    name = words[0].decode("latin-1").upper()
+    found = commands.get(name)
+    if found is None and len(words) > 1:
+        found = commands.get(f"{name} {words[1].decode('latin-1').upper()}")
+    return found
+
+
 def ask(server: Ask) -> dict[str, Command]:
     """The commands that a server has and that are sent; empty when it does not tell."""
     docs, table = server(b"COMMAND", b"DOCS"), server(b"COMMAND")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
+import re
 from typing import Final
 
 from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
@@ -11,6 +12,11 @@ from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
 DIGITS: Final = 1e-13
 """Difference of two floats, as a part of them, that is a matter of their last digits."""
 NEAR_ZERO: Final = 1e-15
+GIST_WORDS: Final = 7
+_OWN_WORDS: Final = re.compile(
+    rb"[A-Za-z ,-]*?(?i:(?:unsupported|unknown|unrecognized) \w+)|[A-Za-z ,-]*"
+)
+"""Beginning of an error's text, before it quotes anything that the client said."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -73,8 +79,14 @@ def _of_errors(mine: Reply, theirs: Reply) -> str:
     if isinstance(mine, Refusal) and isinstance(theirs, Refusal):
         return "" if mine.kind == theirs.kind else f"the error {mine.kind} instead of {theirs.kind}"
     if isinstance(mine, Refusal):
-        return f"an error instead of {kind(theirs)}"
-    return f"{kind(mine)} instead of an error"
+        return f"an error that the judge has not: {_gist(mine)}"
+    return f"no error where the judge has one: {_gist(theirs)}"
+
+
+def _gist(error: Reply) -> str:
+    """First words of an error: each test of arguments that a command lacks is a bug of its own."""
+    own = _OWN_WORDS.match(error.removeprefix(b"ERR ")) if isinstance(error, bytes) else None
+    return " ".join(own[0].decode().split()[:GIST_WORDS]).rstrip(",- ") if own else ""
 
 
 def _of_lists(mine: list[Reply], theirs: list[Reply], terms: Terms) -> str:

@@ -129,8 +129,8 @@ def life_ms(words: Sequence[bytes]) -> int:
     numbers = [words[2:3]] if upper[0] in (b"PSETEX", b"PEXPIRE", b"HPEXPIRE") else []
     numbers += [words[place + 1 : place + 2] for place, word in enumerate(upper) if word == b"PX"]
     for number in numbers:
-        if number and number[0].isdigit() and 0 < int(number[0]) < LASTING_MS:
-            return int(number[0])
+        if number and number[0].isdigit() and 0 < float(number[0]) < LASTING_MS:
+            return int(number[0][-4:])
     return 0
 
 

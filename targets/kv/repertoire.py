@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.commands import Argument, Command
+from fuzzfarm.targets.kv.commands import Argument, Command, command_of
 
 LEAST: Final = 0.1
 """Share of its turns that every command gets."""
@@ -44,6 +44,11 @@ class Repertoire:
                 and self.is_old(command.since)
             )
         return found
+
+    def has(self, words: Sequence[bytes]) -> bool:
+        """Whether the subject has the command that these words begin with."""
+        command = command_of(words, self.commands)
+        return command is not None and command.name not in self.lacks and self.is_old(command.since)
 
     def is_old(self, since: tuple[int, ...]) -> bool:
         """Whether the subject is as new as this."""

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv.arguments import BY_CHANCE, EVERYTHING
-from fuzzfarm.targets.kv.commands import Command
+from fuzzfarm.targets.kv.commands import Command, command_of
 from fuzzfarm.targets.kv.dialog import MAX_WAITS, Send, Step, Wait, life_ms, lives_ms
 
 MOST_S: Final = 0.02
@@ -54,7 +54,7 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
             found.append(step)
             continue
         command = command_of(step.words, commands)
-        if command is None or _is_chance(command, step.words):
+        if command is None or _is_chance(command, step.words) or _leaves(command, step.words):
             continue
         if command.name in _ALONE and len(step.words) > 1:
             continue  # it neither begins nor ends a transaction then, which whoever plays it counts
@@ -95,13 +95,9 @@ def _is_chance(command: Command, words: Sequence[bytes]) -> bool:
     return command.name in ("XADD", "XTRIM") and bool({b"*", b"~"} & {*words})
 
 
-def command_of(words: Sequence[bytes], commands: Mapping[str, Command]) -> Command | None:
-    """The command that these words are, with its subcommand; None: none that is sent."""
-    name = words[0].decode("latin-1").upper()
-    found = commands.get(name)
-    if found is None and len(words) > 1:
-        found = commands.get(f"{name} {words[1].decode('latin-1').upper()}")
-    return found
+def _leaves(command: Command, words: Sequence[bytes]) -> bool:
+    """Whether a command writes to another database."""
+    return command.name == "COPY" and any(word.upper().startswith(b"DB") for word in words[3:])
 
 
 def _may_wait(words: Sequence[bytes]) -> bool:
@@ -113,10 +109,9 @@ def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
     """The words of a blocking command, which waits for a moment at most."""
     changed = list(words)
     if words[0].upper() in _READS:
-        upper = [word.upper() for word in words]
-        if b"BLOCK" in upper[:-1]:
-            place = upper.index(b"BLOCK") + 1
-            changed[place] = _at_most(words[place], 1000)
+        for place, word in enumerate(words[:-1], 1):
+            if word.upper() == b"BLOCK":
+                changed[place] = _at_most(words[place], 1000)
         return tuple(changed)
     place = 1 if words[0].upper() in _FIRST else -1
     if len(words) > 1:

@@ -71,7 +71,12 @@ def test_what_is_no_reply_is_told(data: bytes) -> None:
         (Refusal(b"ERR a"), Refusal(b"ERR b"), Terms(), ""),
         (Refusal(b"ERR WRONGTYPE a"), Refusal(b"WRONGTYPE a"), Terms(), ""),
         (Refusal(b"ERR a"), Refusal(b"NOGROUP a"), Terms(), "the error ERR instead of NOGROUP"),
-        (Refusal(b"ERR a"), None, Terms(), "an error instead of nothing"),
+        (Refusal(b"ERR a"), None, Terms(), "an error that the judge has not: a"),
+        (1, Refusal(b"ERR no key 's'"), Terms(), "no error where the judge has one: no key"),
+        (
+            *(1, Refusal(b"ERR Unsupported option abc"), Terms()),
+            "no error where the judge has one: Unsupported option",
+        ),
         (
             [[b"name", b"g", b"lag", 3]],
             [[b"name", b"g", b"lag", 0]],
