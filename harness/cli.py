@@ -11,9 +11,9 @@ def main() -> int:
     """Entry point of `fuzz`: returns the exit code."""
     if sys.argv[1:2] == ["run"]:
         early.begin()
-    from fuzzfarm.harness.children import bytecode
+    from fuzzfarm.harness.children import start
 
-    bytecode.keep()
+    start.begin()
     from fuzzfarm.harness import outcome
     from fuzzfarm.harness.commands import fuzz
 

@@ -353,10 +353,9 @@ def _dotted(text: str) -> bool:
     return all(part.isidentifier() and not keyword.iskeyword(part) for part in text.split("."))
 
 
+@functools.cache
 def _corpus_room() -> pathlib.Path:
-    import importlib.resources
-
-    return pathlib.Path(str(importlib.resources.files("fuzzfarm.corpus"))).resolve()
+    return pathlib.Path(importlib.import_module(f"{FARM}.corpus").__path__[0]).resolve()
 
 
 def _check_shape(target: Target, where: str) -> None:

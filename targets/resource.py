@@ -209,7 +209,8 @@ class _Meter:
             grown = peak - self.last - self.slack
             if grown > NOISE_BYTES:
                 self.volume += grown
-        self.peak = max(self.peak, peak)
+        if peak > self.peak:  # noqa: PLR1730 - a call makes a tuple, which is traced
+            self.peak = peak
         self.last = current
         self.slack = 0
         if peak != current:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from fuzzfarm.harness import outcome
-from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.children import start
 from fuzzfarm.harness.verbs import Verbs
 
 VERBS = (
@@ -22,5 +22,5 @@ def triage() -> None:
 
 def main() -> int:
     """Entry point of `triage`: returns the exit code."""
-    bytecode.keep()
+    start.begin()
     return outcome.run(triage)

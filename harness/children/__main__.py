@@ -7,9 +7,9 @@ import sys
 
 def main(arguments: list[str]) -> int:
     """Run the engine, a module of this package, with the arguments behind its name."""
-    from fuzzfarm.harness.children import bytecode
+    from fuzzfarm.harness.children import start
 
-    bytecode.keep()
+    start.begin()
     from fuzzfarm.harness.children.engines import module_of  # imported with what was kept
 
     code: int = module_of(arguments[0]).main(arguments[1:])

@@ -9,18 +9,22 @@ read.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib.util
 import os
 import pathlib
 import sys
 import time
+from collections.abc import Iterator
 from typing import Any, Final
 
 UNUSED_S: Final = 30 * 86400.0
 """What nobody read for so long is removed."""
 INSTRUMENTED: Final = "instrumented"
 """Name of the part of the folder for code that `patches` keeps."""
+METHODS: Final = "methods"
+"""Name of the part of the folder for code that `methods` keeps."""
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """Bytes before the code: Python's magic number, flags, time and size of the source."""
@@ -35,12 +39,7 @@ def folder() -> pathlib.Path | None:
     """
     if sys.pycache_prefix is not None:
         return pathlib.Path(sys.pycache_prefix)
-    import tempfile  # each process asks for the folder, and few for this
-
-    told = os.environ.get("XDG_CACHE_HOME", "")
-    usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises where there is no home
-    cache = told if pathlib.PurePath(told).is_absolute() else usual
-    for place in (f"{cache}/fuzzfarm", f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"):
+    for place in _places():
         try:
             pathlib.Path(place).mkdir(0o700, parents=True, exist_ok=True)
             status = os.lstat(place)  # code is loaded from there: nobody else may write it
@@ -49,6 +48,15 @@ def folder() -> pathlib.Path | None:
         if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(place, 7):
             return pathlib.Path(place)
     return None
+
+
+def _places() -> Iterator[str]:
+    told = os.environ.get("XDG_CACHE_HOME", "")
+    usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises where there is no home
+    yield f"{told if pathlib.PurePath(told).is_absolute() else usual}/fuzzfarm"
+    import tempfile  # each process asks for the folder, and few get this far
+
+    yield f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"
 
 
 def keep() -> None:
@@ -102,6 +110,15 @@ def _fits(kept: str, source: str) -> bool:
     return header[8:] == b"".join((number & 0xFFFFFFFF).to_bytes(4, "little") for number in numbers)
 
 
+def write(path: str | pathlib.Path, data: bytes) -> None:
+    """Keep a file, whole or not at all; where nothing can be written, nothing is kept."""
+    draft = pathlib.Path(f"{path}.{os.urandom(8).hex()}")
+    with contextlib.suppress(OSError):
+        draft.parent.mkdir(parents=True, exist_ok=True)
+        draft.write_bytes(data)
+        draft.replace(path)
+
+
 def used(path: pathlib.Path) -> None:
     """Note that a kept file is of use still; at most once a day."""
     if time.time() - path.stat().st_mtime > _DAY_S:
@@ -119,7 +136,7 @@ def prune() -> None:
             return
         stamp.touch()
         theirs = str(place) == sys.pycache_prefix
-        for part in (INSTRUMENTED,) if theirs else (INSTRUMENTED, "bytecode"):
+        for part in (INSTRUMENTED, METHODS, *(() if theirs else ("bytecode",))):
             for path in (place / part).rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import bisect
 import ctypes
 import functools
+import mmap
 import pathlib
 import sys
 from typing import Any
@@ -101,7 +102,13 @@ def shows_counters() -> bool:
     from atheris import native
 
     core = pathlib.Path(native.__file__).parent.glob("core_with_libfuzzer.*")
-    return any(_COUNTERS.encode() in path.read_bytes() for path in core)
+    return any(map(_names_counters, core))
+
+
+def _names_counters(library: pathlib.Path) -> bool:
+    """Whether a library has the symbol; those that it exports are in its first few pages."""
+    with library.open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
+        return content.find(_COUNTERS.encode()) >= 0
 
 
 def hear_landmarks() -> None:

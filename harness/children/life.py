@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import faulthandler
-import gc
 import os
 import pathlib
 import signal
@@ -12,7 +11,7 @@ import traceback
 from collections.abc import Callable
 from typing import Protocol
 
-from fuzzfarm.harness.children import coverage, limits, monitor, words
+from fuzzfarm.harness.children import coverage, limits, monitor, start, words
 from fuzzfarm.harness.children.bare import Bare
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.instrument import Rewrite
@@ -49,8 +48,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     write_faults(spec)
     try:
         engine = drive.make(spec, channel, loaded)
-        gc.freeze()
-        gc.enable()
+        start.loaded()
         engine.fuzz()
     except FarmError as error:
         hint = f": correct {loaded.inputs.mutate}" if loaded.inputs.mutate else ""

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import faulthandler
 import functools
-import gc
 import importlib
 import json
 import mmap
@@ -23,7 +22,7 @@ import threading
 import traceback
 from collections.abc import Callable
 
-from fuzzfarm.harness.children import limits, strays
+from fuzzfarm.harness.children import limits, start, strays
 from fuzzfarm.harness.children.batches import (
     CANCELLED,
     CAPACITY,
@@ -363,7 +362,7 @@ def main(arguments: list[str]) -> int:
         if threading.active_count() > 1:  # forks would be without these threads
             os.dup2(orders, 0)
             os.execv(sys.executable, [sys.executable, "-P", "-m", __spec__.name, *arguments, LATE])
-    gc.freeze()
+    start.loaded()
     warden = Warden(loaded, spec, channel, orders)
     channel.say_ready()
     warden.serve()

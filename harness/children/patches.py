@@ -14,7 +14,6 @@ import hashlib
 import importlib.util
 import itertools
 import marshal
-import os
 import pathlib
 import sys
 import types
@@ -63,7 +62,7 @@ def code_of(
         return None
     portable = _patched(code, hooks)
     if kept is not None:
-        _write(kept, marshal.dumps(portable))
+        bytecode.write(kept, marshal.dumps(portable))
     return _settled(portable, path)
 
 
@@ -91,18 +90,6 @@ def _digest(makers: tuple[str, ...]) -> bytes:
     for name in files:
         found.update(pathlib.Path(name).read_bytes())
     return found.digest()
-
-
-def _write(path: pathlib.Path, data: bytes) -> None:
-    """Whole or not at all; where nothing can be written, nothing is kept."""
-    import tempfile  # all workers read, and few write
-
-    with contextlib.suppress(OSError):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        fd, draft = tempfile.mkstemp(dir=path.parent)
-        with os.fdopen(fd, "wb") as file:
-            file.write(data)
-        pathlib.Path(draft).replace(path)
 
 
 def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:

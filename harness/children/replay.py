@@ -19,7 +19,7 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness.children import last_input, limits, strays
+from fuzzfarm.harness.children import last_input, limits, start, strays
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import let_go
 from fuzzfarm.harness.children.loading import Loaded, load_job
@@ -135,6 +135,7 @@ def main(arguments: list[str]) -> int:
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
         return 0
+    start.loaded()
     channel.say_ready()
     serve(loaded, channel, orders)
     return 0

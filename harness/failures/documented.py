@@ -7,6 +7,7 @@ bug by whatever the parser finds wrong there.
 from __future__ import annotations
 
 import ast
+import functools
 import inspect
 import linecache
 import textwrap
@@ -45,7 +46,12 @@ def _body(frame: FrameType) -> list[ast.stmt]:
     """The statements of the function that runs, with lines counted from its first one on."""
     code = frame.f_code
     lines = linecache.getlines(code.co_filename, frame.f_globals)[code.co_firstlineno - 1 :]
-    function = ast.parse(textwrap.dedent("".join(inspect.getblock(lines)))).body[0]
+    return _first_block(tuple(lines))
+
+
+@functools.lru_cache(maxsize=256)  # a recursion has one function in a thousand calls
+def _first_block(lines: tuple[str, ...]) -> list[ast.stmt]:
+    function = ast.parse(textwrap.dedent("".join(inspect.getblock(list(lines))))).body[0]
     return function.body if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef) else []
 
 

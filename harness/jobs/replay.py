@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import os
 import pathlib
 import select
@@ -14,12 +15,14 @@ import time
 from fuzzfarm.harness.children import messages
 from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Message, Refused
 from fuzzfarm.harness.children.replay import PROGRAM
+from fuzzfarm.harness.children.vigil import BEYOND_S
 from fuzzfarm.harness.children.watch import SWALLOWED
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s, used_s
+from fuzzfarm.targets import rows
 from fuzzfarm.targets.errors import FarmError, MissingError
 
 START_LIMIT_S = 60.0
@@ -62,6 +65,8 @@ class Replayer:
         self._home = folder
         self._input = self._folder = folder / "0"
         self._number = 0
+        self._is_single = True
+        """Whether the input needs none before it, each with a time limit of its own."""
         self._busy = False
         self._death_within_limit: Failure | None = None
         self._memory_bytes = 2 * selected.check.memory_mib << 20
@@ -99,6 +104,7 @@ class Replayer:
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
+        self._is_single = len(rows.split(data)) == 1
         self._busy, self._death_within_limit = True, None
         self._ask(worker, limited=True)
 
@@ -207,6 +213,8 @@ class Replayer:
         """End an execution that neither uses CPU time nor ends, as `Worker.nudge_if_silent`."""
         if self._pid is not None and self._death_within_limit is not None:
             self._end_if_too_big(self._pid)
+        if self._pid is not None and self._is_deaf(self._pid):
+            self._began_s, self._starved_s = -math.inf, 0.0  # no grace would help
         limit_s = START_LIMIT_S if self._pid is None else self._limit_s
         passed_s = time.monotonic() - self._began_s
         if passed_s < limit_s:
@@ -223,6 +231,12 @@ class Replayer:
                 self._nudges.pop(0)  # that wakes only who sleeps
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._pid, self._nudges.pop(0))
+
+    def _is_deaf(self, pid: int) -> bool:
+        """Whether a fork with one input has computed for longer than its own watch would let it."""
+        is_fork = self._worker is not None and pid != self._worker.pid
+        is_unwarned = signal.SIGUSR1 in self._nudges and self._outcome is None
+        return is_fork and is_unwarned and self._is_single and used_s(pid) > self._deaf_s + BEYOND_S
 
     def _end_if_too_big(self, pid: int) -> None:
         """Address space is not limited in the second look, so what is really used has to be."""

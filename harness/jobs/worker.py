@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from fuzzfarm.harness.children.messages import Begun, Message, from_line
 from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.early import variables
+from fuzzfarm.harness.early import CODE, variables
 from fuzzfarm.harness.failures.ends import cause_of
 from fuzzfarm.harness.jobs.pipe import Pipe
 
@@ -113,7 +113,7 @@ class Worker:
         self._roots = spec.sys_path
         path = self.folder / "spec.json"
         spec.write(path)
-        arguments = [str(python), "-P", "-m", "fuzzfarm.harness.children", engine, str(path)]
+        arguments = [str(python), "-P", "-c", CODE, engine, str(path)]
         with (self.folder / "log.txt").open("ab") as log:
             all_fds = (*fds, log.fileno())
             self._process = (

@@ -8,13 +8,14 @@ others when it comes to theirs. A pytest plugin, named in pyproject.toml.
 from __future__ import annotations
 
 import contextlib
+import gc
 import pathlib
 import sys
 from collections.abc import Generator, Iterator
 
 import pytest
 
-from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.children import bytecode, start
 
 
 @pytest.hookimpl(wrapper=True)
@@ -25,17 +26,15 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
     first = int(number) % len(folders) if all(map(_is_folder, folders)) else 0
     usual = folders[:]
     folders[:] = usual[first:] + usual[:first]
+    gc.disable()  # all that is imported stays: no test should have to look through it
     try:
         with _kept():
             return (yield)
     finally:
         folders[:] = usual
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Put files into their order by name: every process has to have the same one."""
-    items.sort(key=lambda item: item.nodeid.partition("::")[0])
+        gc.freeze()
+        gc.set_threshold(start.YOUNG)
+        gc.enable()
 
 
 def _is_folder(name: str) -> bool:

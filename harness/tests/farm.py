@@ -23,6 +23,8 @@ ROOT = pathlib.Path(early.ROOT)
 COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
 BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
 """Variables that say where compiled code goes."""
+FEW_PLUGINS = {"PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle"}
+"""Variables with which pytest leaves out what subjects bring along: it doubles its start."""
 LIMIT_S = 60.0
 """No command of a test takes longer."""
 
@@ -140,6 +142,7 @@ class Farm:
                 "PYTHONPATH": str(ROOT),
                 "FUZZ_HOME": str(self.home),
                 "COLUMNS": "80",
+                **FEW_PLUGINS,
                 **places_of_code(),
             },
             stdin=subprocess.DEVNULL,

@@ -63,7 +63,7 @@ def read(data, subject):
     note(data)
     end = time.process_time() + 0.002
     while time.process_time() < end:
-        pass
+        sum(range(2000))  # the watch's timer does not count the time that asking for it takes
     found = re.fullmatch(rb"stored .* n(\\d\\d)", data)
     subject(int(found[1]) if found else -1)
     if data == b"stored kills":

@@ -12,6 +12,7 @@ from click.testing import CliRunner, Result
 
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
+from fuzzfarm.harness.tests.farm import FEW_PLUGINS, places_of_code
 from fuzzfarm.targets import contract, registry, selection
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Fuzz
@@ -49,7 +50,7 @@ def passes(*tool: str) -> None:
         text=True,
         check=False,
         timeout=60,
-        env={"PYTHONPATH": str(ROOT), "PATH": ""},
+        env={"PYTHONPATH": str(ROOT), "PATH": "", **FEW_PLUGINS, **places_of_code()},
     )
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -46,7 +46,7 @@ def test_nothing_runs_beside_a_test_marked_alone(tmp_path: pathlib.Path) -> None
         "2",
     ]
     done = subprocess.run(
-        [*command, "--dist", "loadfile"],
+        [*command, "--dist", "loadfile", "--basetemp", str(tmp_path / "temporary")],
         cwd=tmp_path,
         env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},  # others take long to import
         capture_output=True,

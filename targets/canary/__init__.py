@@ -15,7 +15,7 @@ TARGET = Target(
             check="fuzzfarm.targets.canary.sing:check",
             summary="any input is sung to its end",
             max_size_bytes=64,
-            timeout_s=0.5,
+            timeout_s=0.2,
             memory_mib=64,
         ),
     },

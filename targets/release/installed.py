@@ -60,6 +60,7 @@ def one_python(project: Project) -> pathlib.Path:
     return next(iter(pythons(project).values()))
 
 
+@functools.cache  # uv asks each interpreter on PATH
 def _python(wanted: str) -> pathlib.Path | None:
     """Path of an interpreter that uv finds by a version or path; None: there is none."""
     command = [find_uv(), "python", "find", "--no-project", "--no-python-downloads", wanted]
@@ -67,6 +68,7 @@ def _python(wanted: str) -> pathlib.Path | None:
     return pathlib.Path(found.stdout.strip()) if found.returncode == 0 else None
 
 
+@functools.cache
 def _version(python: pathlib.Path) -> str:
     """`3.11.2`; empty when the interpreter does not run."""
     code = "import platform; print(platform.python_version())"

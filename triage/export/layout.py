@@ -231,10 +231,6 @@ def _string(source: str) -> str:
     if not source:
         return '""'
     for quotes in ('"""', "'''"):
-        literal = f"r{quotes}\n{source}{quotes}"
-        try:
-            if ast.literal_eval(literal) == f"\n{source}" and "\r" not in source:
-                return literal
-        except (SyntaxError, ValueError):
-            continue
+        if source.endswith("\n") and not any(part in source for part in (quotes, "\r", "\0")):
+            return f"r{quotes}\n{source}{quotes}"
     return repr(source)

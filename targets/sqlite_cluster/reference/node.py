@@ -1,6 +1,6 @@
 """The program of a node: it follows the primary, or becomes it when most others agree.
 
-Who is there is known by gossip; candidacies, votes and the primary's claim are entries of its store.
+Who is there is known by gossip; candidacies, votes and the primary's claim are in its store.
 Each primary has an epoch, for which most nodes voted; a node that has heard of a later epoch takes
 nothing of an earlier one. A write counts once most nodes have it on disk.
 """
