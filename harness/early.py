@@ -10,6 +10,8 @@ import _socket
 import os
 import sys
 
+from fuzzfarm.targets import descriptors
+
 CODE = (
     "import sys; from fuzzfarm.harness.children.__main__ import main; sys.exit(main(sys.argv[1:]))"
 )
@@ -32,7 +34,7 @@ def begin() -> None:
 def start(python: str) -> Started:
     """A process of this interpreter that has no job yet, the leader of its own process group."""
     ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
-    log_fd = os.memfd_create("log")
+    log_fd = descriptors.of_memory("log")
     os.set_inheritable(theirs.fileno(), True)
     pid = os.posix_spawn(
         python,

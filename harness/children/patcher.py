@@ -11,6 +11,7 @@ import contextlib
 import dis
 import functools
 import itertools
+import sys
 import types
 from collections.abc import Iterator
 from typing import Any, Final
@@ -19,6 +20,10 @@ from fuzzfarm.harness.children.counts import MORE
 
 COUNTS: Final = "\0counts of branches"
 """Text that stands in for the counts of the file that the code is of."""
+IS_KNOWN: Final = sys.version_info < (3, 15)
+"""Whether the instructions of this Python are those that are written here."""
+_ITEM: Final = ("BINARY_SUBSCR", None) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
+"""Instruction for `a[b]`, with its argument: since Python 3.14 an operator like others."""
 
 
 class _Ordered(dict[Any, None]):
@@ -41,7 +46,8 @@ def own_ways(*, counts: bool) -> Iterator[Iterator[int]]:
     # It goes through a set of places in the order of their addresses, which differs each time, and
     # so would the numbers of branches.
     places.set = _Ordered
-    places.Instruction = _quick_instruction()
+    if IS_KNOWN:
+        places.Instruction = _quick_instruction()
     if counts:
         places.Instrumentor = _counting(branches)
     try:
@@ -55,7 +61,11 @@ def _quick_instruction() -> type:
     """Class of an instruction that takes half the time."""
     from atheris import instrument_bytecode, version_dependent
 
-    caches = {number: version_dependent.cache_count(name) for name, number in dis.opmap.items()}
+    caches = {
+        number: version_dependent.cache_count(name)
+        for name, number in dis.opmap.items()
+        if number < 256  # higher ones exist within the compiler only
+    }
 
     class Quick(instrument_bytecode.Instruction):  # type: ignore[misc]  # atheris has no types
         """Instruction with its argument; two are equal when they are one."""
@@ -105,8 +115,8 @@ def _counting(branches: Iterator[int]) -> type:
             ]
             steps = [
                 ("LOAD_CONST", self._tables),
-                *(*item, ("BINARY_SUBSCR", None)),
-                ("BINARY_SUBSCR", None),
+                *(*item, _ITEM),
+                _ITEM,
                 *(*item, ("STORE_SUBSCR", None)),
             ]
             return [instrument_bytecode._generate_instruction(*step, place) for step in steps]

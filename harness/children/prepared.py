@@ -32,6 +32,7 @@ from fuzzfarm.harness.children import limits
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.engines import module_of
 from fuzzfarm.harness.children.messages import Apart, Died, Ended
+from fuzzfarm.targets import descriptors
 
 MOST_BYTES: Final = 1 << 20
 """Size of the largest request, in bytes."""
@@ -132,7 +133,7 @@ class Prepared:
         if pid == 0:
             self._become(job)
         job.pid = pid
-        fd = os.pidfd_open(pid)
+        fd = descriptors.of_process(pid)
         self._forks[fd] = number
         return fd
 

@@ -12,6 +12,8 @@ import pathlib
 import select
 import signal
 
+from fuzzfarm.targets import descriptors
+
 BUSY = 0
 """Place in the shared numbers: candidate that is being run, counted from 1; 0: none."""
 LOOK_S = 0.25
@@ -50,7 +52,7 @@ class Vigil:
 
     def wait(self) -> tuple[int, bool]:
         """Exit code (negative: a signal), and whether the fork was ended because it hung."""
-        fd = os.pidfd_open(self._pid)
+        fd = descriptors.of_process(self._pid)
         ended = select.poll()
         ended.register(fd, select.POLLIN)
         look_s = 0.02 if self._memory_bytes else LOOK_S

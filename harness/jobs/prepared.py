@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early
 from fuzzfarm.harness.children.messages import Apart, Begun, Ended, Message
+from fuzzfarm.targets import descriptors
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
@@ -100,7 +101,7 @@ class Fork:
                 self._forget()
                 self.pid = pid
                 with contextlib.suppress(ProcessLookupError):  # it has ended, as we shall hear
-                    self._fd = os.pidfd_open(self.pid)
+                    self._fd = descriptors.of_process(self.pid)
             case Ended(code=code):
                 self._code = code
             case Apart():  # the prepared process took no more jobs

@@ -23,6 +23,7 @@ from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.tests.farm import ROOT, pause
+from fuzzfarm.targets import descriptors
 
 LIMIT_S = 10.0
 Start = Callable[[str], Worker]
@@ -99,7 +100,7 @@ def open_fds() -> list[str]:
 def gone(pid: int, within_s: float) -> bool:
     """Whether a process, of whomever it is a child, ends in time."""
     try:
-        fd = os.pidfd_open(pid)
+        fd = descriptors.of_process(pid)
     except ProcessLookupError:
         return True
     try:

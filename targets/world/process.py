@@ -21,6 +21,8 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets import descriptors
+
 START_S: Final = 20.0
 """Wall seconds that a server has to answer for the first time: machines may be busy."""
 TRIES: Final = 5
@@ -70,7 +72,7 @@ class ServerProcess:
         answers: Callable[[int], bool],
         environment: Mapping[str, str] | None = None,
     ) -> None:
-        self._log_fd = os.memfd_create("server-log")
+        self._log_fd = descriptors.of_memory("server-log")
         self._closing = weakref.finalize(self, os.close, self._log_fd)
         for left in reversed(range(TRIES)):
             self.port = free_port()

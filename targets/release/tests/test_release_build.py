@@ -118,7 +118,7 @@ def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> N
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     code = (
         "import os, runpy, sys; sys.platform = 'darwin'; "
-        "del os.memfd_create, os.pidfd_open, os.sched_getaffinity; "
+        "[vars(os).pop(name, 0) for name in ('memfd_create', 'pidfd_open', 'sched_getaffinity')]; "
         "runpy.run_module('fuzzfarm.targets.release', run_name='__main__')"
     )
     alone = [find_uv(), "run", "--quiet", "--isolated", "--no-project", "--with", "packaging"]
