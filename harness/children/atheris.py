@@ -27,7 +27,6 @@ from fuzzfarm.harness.children.keeper import MAX_RECENT_BYTES, Keeper
 from fuzzfarm.harness.children.life import BROKE
 from fuzzfarm.harness.children.loading import Loaded, Mutate
 from fuzzfarm.harness.children.messages import Broke, Progress
-from fuzzfarm.harness.children.patches import COUNTS
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.children.strays import noted as strays
 from fuzzfarm.harness.children.strays import raise_first
@@ -360,7 +359,7 @@ def mixed(mutate: Mutate) -> Callable[[bytes, int, int], bytes]:
     return choose
 
 
-DRIVE = life.Drive(Engine, hooks=COUNTS)
+DRIVE = life.Drive(Engine)
 
 
 def main(arguments: list[str]) -> int:

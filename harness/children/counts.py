@@ -12,14 +12,17 @@ are copied, in the order in which they were.
 from __future__ import annotations
 
 import ctypes
+import itertools
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
 """Count → the next one."""
-_all: Final[dict[str, Counts]] = {}
-"""Path of a source file → counts of its branches."""
+KIND_BITS: Final = 4
+"""Lowest bits of a feature, which say how often its branch was taken."""
+_all: Final[dict[tuple[str, int], Counts]] = {}
+"""Path of a source file, and the number of its branches → counts of its branches."""
 _found: Final[list[Counts]] = []
 """Those with a branch that was reached for the first time."""
 _used: Final[list[Counts]] = []
@@ -43,7 +46,7 @@ class _Never:
 class Counts:
     """Counts of the branches of one source file."""
 
-    __slots__ = ("_first", "_numbers", "_path", "copy", "hits", "never", "rest", "view")
+    __slots__ = ("_first", "_numbers", "_path", "bases", "copy", "hits", "never", "rest", "view")
 
     def __init__(self, path: str, size: int, reserve: Callable[[], int]) -> None:
         """`size` branches; `reserve` gives the number of another counter of libFuzzer's."""
@@ -60,12 +63,14 @@ class Counts:
             reserve()
         self.copy: Callable[[list[Any]], Any] = operator.itemgetter(slice(0))
         """Function that takes the counts of the reached branches out of those of all."""
+        self.bases: list[int] = []
+        """Lowest feature of each reached branch."""
         self.view = memoryview(b"")
         """Counters of the reached branches, in the memory of libFuzzer."""
 
-    def __reduce__(self) -> tuple[Callable[[str], Counts], tuple[str]]:
+    def __reduce__(self) -> tuple[Callable[[str, int], Counts], tuple[str, int]]:
         """Subjects copy and store functions, with all that is in their code."""
-        return _of, (self._path,)
+        return _of, (self._path, len(self.hits))
 
     def forget(self) -> None:
         """Begin anew: what imports have reached is not what inputs do."""
@@ -75,7 +80,7 @@ class Counts:
 
     def grow(self, start: int) -> bool:
         """Take in the branches that were reached for the first time; `start` is the address of
-        libFuzzer's first counter. Returns whether any was ever reached."""
+        libFuzzer's first counter, or 0. Returns whether any was ever reached."""
         for number, (hit, rest) in enumerate(zip(self.hits, self.rest, strict=True)):
             if rest is self.never and hit is not rest:
                 self._numbers.append(number)
@@ -84,20 +89,23 @@ class Counts:
             return False
         numbers = self._numbers if len(self._numbers) > 1 else self._numbers * 2
         self.copy = operator.itemgetter(*numbers)  # of a single one, it would not be a tuple
-        counters = (ctypes.c_ubyte * len(numbers)).from_address(start + self._first)
-        self.view = memoryview(counters).cast("B")
+        if start:
+            counters = (ctypes.c_ubyte * len(numbers)).from_address(start + self._first)
+            self.view = memoryview(counters).cast("B")
+        else:
+            self.bases = [self._first + number << KIND_BITS for number in numbers]
         return True
 
 
-def _of(path: str) -> Counts:
-    return _all[path]
+def _of(path: str, size: int) -> Counts:
+    return _all[path, size]
 
 
 def counts_of(path: str, size: int, reserve: Callable[[], int]) -> Counts:
     """Counts of the branches of a source file, the same ones whenever it is loaded."""
-    if path not in _all:
-        _all[path] = Counts(path, size, reserve)
-    return _all[path]
+    if (path, size) not in _all:
+        _all[path, size] = Counts(path, size, reserve)
+    return _all[path, size]
 
 
 _start = 0
@@ -105,7 +113,7 @@ _start = 0
 
 
 def begin(start: int) -> None:
-    """Write to the counters at this address from now on."""
+    """Write to the counters at this address from now on; 0: they are asked for by `features`."""
     global _start  # noqa: PLW0603 - libFuzzer has one address for the whole process
     _start = start
     for counts in _all.values():
@@ -123,10 +131,24 @@ def clear() -> None:
 def write() -> None:
     """Tell libFuzzer what was counted since."""
     if _found and _start:
-        new = dict.fromkeys(_found)
-        _found.clear()
-        for counts in new:
-            if counts.grow(_start) and counts not in _used:
-                _used.append(counts)
+        _take_in()
     for counts in _used:
-        counts.view[:] = bytes(counts.copy(counts.hits))
+        counts.view[:] = bytearray(counts.copy(counts.hits))
+
+
+def features(kinds: bytes) -> Iterator[Iterator[int]]:
+    """Features of the current execution, file by file. `kinds` maps each count to the lowest bits
+    of its feature, and only 0 to 0."""
+    _take_in()
+    for counts in _used:
+        found = bytearray(counts.copy(counts.hits)).translate(kinds)
+        yield map(operator.add, itertools.compress(counts.bases, found), found.replace(b"\0", b""))
+
+
+def _take_in() -> None:
+    """Give counters to the branches that were reached for the first time."""
+    new = dict.fromkeys(_found)
+    _found.clear()
+    for counts in new:
+        if counts.grow(_start) and counts not in _used:
+            _used.append(counts)

@@ -19,11 +19,11 @@ from fuzzfarm.harness.children.patches import CALLS, Hooks
 from fuzzfarm.targets.errors import FarmError
 
 
-def _kept(code: types.CodeType, maker: str) -> types.CodeType:
+def _kept(code: types.CodeType, maker: str, hooks: Hooks) -> types.CodeType:
     """The code of a module, whose branches are told to whoever asks for them."""
     if not monitor.has_atheris():
         return monitor.watched(code)
-    return patches.code_of(code.co_filename, lambda: code, [maker]) or code
+    return patches.code_of(code.co_filename, lambda: code, [maker], hooks) or code
 
 
 def _uses_hypothesis(code: types.CodeType) -> bool:
@@ -67,6 +67,10 @@ class Loader(importlib.machinery.SourceFileLoader):
         code = compile_()
         return None if code is None else monitor.watched(code)
 
+    def quiet(self) -> Loader:
+        """Loader of the same module, with the same branches, whose comparisons are not told."""
+        return Loader(self.name, self.path, self._rewrite, self._hooks._replace(compares=False))
+
 
 class Finder:
     """Finds the modules named by `prefixes` (and all below them) through the usual path finder."""
@@ -109,7 +113,9 @@ class ProjectFinder:
         modules: Sequence[str],
         is_own: Callable[[str], bool],
         rewrite: Rewrite | None = None,
+        hooks: Hooks = CALLS,
     ) -> None:
+        self._hooks = hooks
         self._named = Finder(modules)
         self._is_own = is_own
         self._rewrite = rewrite
@@ -133,13 +139,16 @@ class ProjectFinder:
             return None
         if not (self._named.covers(fullname) or self._is_own(spec.loader.path)):
             return None
-        spec.loader = Loader(spec.loader.name, spec.loader.path, self._rewrite, CALLS)
+        spec.loader = Loader(spec.loader.name, spec.loader.path, self._rewrite, self._hooks)
         found: importlib.machinery.ModuleSpec = spec
         return found
 
 
 def install_project(
-    modules: Sequence[str], is_own: Callable[[str], bool], rewrite: Rewrite | None = None
+    modules: Sequence[str],
+    is_own: Callable[[str], bool],
+    rewrite: Rewrite | None = None,
+    hooks: Hooks = CALLS,
 ) -> None:
     """Instrument a project and its tests when they are imported, behind pytest's own finder, which
     rewrites assertions: what that loads is instrumented where it is executed."""
@@ -147,11 +156,11 @@ def install_project(
 
     def execute(code: types.CodeType, namespace: dict[str, Any]) -> None:
         watched = is_own(code.co_filename) and _uses_hypothesis(code)
-        exec(_kept(code, rewriting.__file__) if watched else code, namespace)
+        exec(_kept(code, rewriting.__file__, hooks) if watched else code, namespace)
 
-    hooks = [isinstance(finder, rewriting.AssertionRewritingHook) for finder in sys.meta_path]
-    finder = ProjectFinder(modules, is_own, rewrite)
-    sys.meta_path.insert(hooks.index(True) + 1 if any(hooks) else 0, finder)
+    theirs = [isinstance(finder, rewriting.AssertionRewritingHook) for finder in sys.meta_path]
+    finder = ProjectFinder(modules, is_own, rewrite, hooks)
+    sys.meta_path.insert(theirs.index(True) + 1 if any(theirs) else 0, finder)
     module: Any = rewriting
     module.exec = execute
 

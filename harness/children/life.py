@@ -11,15 +11,15 @@ import traceback
 from collections.abc import Callable
 from typing import Protocol
 
-from fuzzfarm.harness.children import coverage, limits, monitor, start, words
+from fuzzfarm.harness.children import coverage, limits, monitor, patcher, start, words
 from fuzzfarm.harness.children.bare import Bare
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.instrument import Rewrite
 from fuzzfarm.harness.children.loading import Loaded, load_job
 from fuzzfarm.harness.children.messages import Begun, Broke, Refused
-from fuzzfarm.harness.children.patches import CALLS, Hooks
+from fuzzfarm.harness.children.patches import CALLS, COUNTS, Hooks
 from fuzzfarm.harness.children.spec import Spec, read
-from fuzzfarm.targets import cpu_time, vocabulary
+from fuzzfarm.targets import cpu_time, remarks, vocabulary
 from fuzzfarm.targets.errors import FarmError
 
 BROKE = 70
@@ -38,8 +38,6 @@ class Drive:
 
     make: Callable[[Spec, Channel, Loaded], Engine]
     rewrite: Rewrite | None = None
-    hooks: Hooks = CALLS
-    """What the code of the subject tells."""
 
 
 def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
@@ -70,7 +68,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """What the job calls, its subject instrumented; None when it was refused, which is said."""
     write_faults(spec)
     try:
-        loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=_hooks(drive))
+        loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=_hooks())
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
         return None
@@ -81,9 +79,14 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     return loaded
 
 
-def _hooks(drive: Drive) -> Hooks:
-    """What the code of the subject tells here: who counts for atheris has to know where."""
-    return drive.hooks if monitor.has_atheris() and coverage.shows_counters() else CALLS
+def _hooks() -> Hooks:
+    """What the code of the subject tells here: who counts for atheris has to know how."""
+    if not monitor.has_atheris():
+        return CALLS
+    if patcher.IS_KNOWN and coverage.shows_counters():
+        return COUNTS
+    remarks.remark("subject left to plain atheris, which is slower: it or Python is too new")
+    return CALLS
 
 
 _fault_fd = -1

@@ -101,7 +101,7 @@ def load_job(
     where = f"check {spec.check} of {name}"
     if isinstance(check, Tests):
         loaded = Loaded(check, subject, inputs, _never, adapter, None)
-        return _suite_of(loaded, instrumented, rewrite)
+        return _suite_of(loaded, instrumented, rewrite, hooks)
     if not isinstance(check, OfBytes):
         from fuzzfarm.harness.children.choices.cases import case_of
 
@@ -113,7 +113,7 @@ def load_job(
     return Loaded(check, subject, inputs, run, adapter, mutate)
 
 
-def _suite_of(loaded: Loaded, instrumented: bool, rewrite: Rewrite | None) -> Loaded:
+def _suite_of(loaded: Loaded, instrumented: bool, rewrite: Rewrite | None, hooks: Hooks) -> Loaded:
     """The suite, collected; what it imports of its project is instrumented."""
     from fuzzfarm.harness.children.choices.suites import OfSuite
 
@@ -121,7 +121,7 @@ def _suite_of(loaded: Loaded, instrumented: bool, rewrite: Rewrite | None) -> Lo
 
     def ready() -> None:
         if instrumented:
-            instrument.install_project(suite.installed(), suite.is_own, rewrite)
+            instrument.install_project(suite.installed(), suite.is_own, rewrite, hooks)
 
     suite.configure(ready)
     suite.collect()

@@ -24,7 +24,6 @@ from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.intake import Intake
 from fuzzfarm.harness.children.life import BROKE
 from fuzzfarm.harness.children.messages import Broke
-from fuzzfarm.harness.children.patches import COUNTS
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.targets import resource
 
@@ -106,7 +105,7 @@ class Measuring(Engine):
         os._exit(0)
 
 
-DRIVE = life.Drive(Measuring, hooks=COUNTS)
+DRIVE = life.Drive(Measuring)
 
 
 def main(arguments: list[str]) -> int:

@@ -55,3 +55,35 @@ def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
     assert quiet[0] == quiet_again[0] == 0
     assert first[1:3] == quiet[1:3] == again[1:3]
     assert first[3] == again[3] == 7 * quiet[3]
+
+
+LONG = """
+import json, sys
+from fuzzfarm.harness.children import instrument
+from fuzzfarm.harness.children.choices import questions
+from fuzzfarm.harness.children.choices.feedback import Feedback
+from fuzzfarm.harness.children.patches import COUNTS
+sys.path.insert(0, sys.argv[1])
+instrument.install(["subject"], questions.rewritten, COUNTS)
+import subject
+feedback, seen = Feedback(("subject",)), []
+feedback.install()
+telling = subject.Reader.size.__code__
+for size in (5, *[6000] * 9, 5):
+    feedback.begin()
+    subject.Reader().read(size)
+    tells = subject.Reader.size.__code__ is telling
+    seen.append([tells, sorted(feedback.branches()), len(feedback.operands)])
+print(json.dumps(seen))
+"""
+
+
+def test_most_long_test_cases_stop_telling_them(tmp_path: pathlib.Path) -> None:
+    """Their features stay the same, and a short one behind them tells all."""
+    (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
+    done = python(LONG, str(tmp_path))
+    assert done.returncode == 0, done.stderr
+    short, *long, short_again = json.loads(done.stdout)
+    assert short == short_again
+    assert [tells for tells, _, _ in long] == [True, *[False] * 7, True]
+    assert all(features == long[0][1] != short[1] for _, features, _ in long)

@@ -47,7 +47,7 @@ class Engine:
         folder = pathlib.Path(spec.folder)
         self._keeper = Keeper(channel, folder, loaded.own)
         self._reported_s = 0.0
-        feedback = Feedback()
+        feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         around = Surroundings(channel, self._keeper, feedback, memory, words(), steady=spec.steady)

@@ -142,6 +142,7 @@ class Explorer:
     def execute(self, data: ConjectureData) -> Status:
         """Status of an execution outside of the search; what the test raises escapes."""
         recorder = self._recorder()
+        self._feedback.begin()
         self.executions += 1
         if recorder is not None and data.prefix:
             for choice in data.prefix:

@@ -1,19 +1,22 @@
 """What one execution did, seen through atheris' instrumentation without libFuzzer.
 
-Instrumented code calls `atheris._trace_branch` at every branch and `atheris._trace_cmp` for every
-comparison, and looks both up each time. Put in their place are the `append` of a bounded trail, and
-a function that compares and notes how close the operands were.
+Branches count themselves (see `counts`). For every comparison instrumented code calls
+`atheris._trace_cmp`, which it looks up each time: in its place is a function that compares, and
+notes how close the operands were.
 """
 
 from __future__ import annotations
 
 import collections
+import itertools
 import operator
 from collections.abc import Callable, Hashable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.children import monitor
+from fuzzfarm.harness.children import counts, monitor
 from fuzzfarm.harness.children.choices import questions
+from fuzzfarm.harness.children.compares import EACH, Compares
+from fuzzfarm.harness.children.counts import KIND_BITS
 
 Feature = Hashable
 """A branch (int), an event or a step: anything seen or not seen."""
@@ -33,32 +36,41 @@ _MEASURED: Final = frozenset({int, float, str, bytes})
 _TEXTS: Final = frozenset({str, bytes})
 _FAR: Final = 1 << 30
 _OPERANDS: Final = 4000
-"""Comparisons of one execution that are remembered. Once they are, an execution is a long one, and
-only those behind every eighth branch are looked at."""
+"""Comparisons of one execution that are remembered. Once they are, an execution is a long one,
+and as a rule the rest of it tells none: they would take most of its time."""
+_SELDOM: Final = 7
+"""One of so many further comparisons is looked at, where they are told all the same."""
 
 
 _TRAIL: Final = 1 << 18
 """Branches of one execution that are remembered, the latest."""
-_BUCKET_BITS: Final = 4
-_MANY: Final = 8
+_KINDS: Final = bytes((0, 1, 2, 3, 4, 4, 4, 4)).ljust(256, b"\5")
+"""Count of a branch → never, once, twice, three times, a few, or many."""
 
 
 def branch_of(feature: int) -> int:
     """The branch that a feature counts."""
-    return feature >> _BUCKET_BITS
+    return feature >> KIND_BITS
 
 
 def is_again(feature: int) -> bool:
     """Whether it says that a branch was taken more than once."""
-    return feature & (1 << _BUCKET_BITS) - 1 > 1
+    return feature & (1 << KIND_BITS) - 1 > 1
 
 
 class Feedback:
     """Collects while a test runs; `begin` before each execution."""
 
-    def __init__(self) -> None:
+    def __init__(self, own: tuple[str, ...] = ()) -> None:
+        """`own`: the modules of the subject, whose comparisons a long execution stops telling."""
+        self._compares = Compares(own)
+        self._is_installed = False
+        self._may_stop = False
+        """Whether the current execution stops telling comparisons when it is a long one."""
+        self._long = 0
+        """Number of long executions so far."""
         self.trail: collections.deque[int] = collections.deque(maxlen=_TRAIL)
-        """Branches in the order in which they were taken."""
+        """Landmarks, and branches of code that does not count them itself."""
         self.operands: list[Operands] = []
         """What was compared and found to differ."""
         self.apart: dict[Goal, float] = {}
@@ -69,11 +81,9 @@ class Feedback:
 
     def branches(self) -> set[int]:
         """Branches, each with how often it was taken: once, twice, three times, a few, or many."""
-        counts = collections.Counter(self.trail)
-        return {
-            branch << _BUCKET_BITS | (count if count < 4 else 4 if count < _MANY else 5)
-            for branch, count in counts.items()
-        }
+        called = collections.Counter(self.trail).items()
+        found = {branch << KIND_BITS | _KINDS[min(count, 255)] for branch, count in called}
+        return found.union(*counts.features(_KINDS)) if self._is_installed else found
 
     def install(self) -> None:
         """Take the place of libFuzzer's hooks in all code that atheris instruments, or hear of its
@@ -84,6 +94,8 @@ class Feedback:
             return
         import atheris
 
+        counts.begin(0)
+        self._is_installed = True
         module: Any = atheris
         module._trace_branch = self.trail.append
         module._trace_cmp = self._comparing()
@@ -94,6 +106,11 @@ class Feedback:
 
     def begin(self) -> None:
         """Forget the execution before."""
+        if self._is_installed:
+            self._long += len(self.operands) >= _OPERANDS
+            self._may_stop = self._long % EACH != 0 and self._compares.prepare()
+            self._compares.tell(True)
+            counts.clear()
         self.trail.clear()
         self.operands.clear()
         self.apart.clear()
@@ -101,15 +118,19 @@ class Feedback:
     def _comparing(self) -> questions.Compares:
         """The hook, as a closure: it runs at every comparison."""
         note, known, closest = self.operands.append, self.operands, self.apart
-        operators, trail = questions.OPERATORS, self.trail
+        operators, turns = questions.OPERATORS, itertools.cycle(range(_SELDOM))
 
         def compare(left: Any, right: Any, which: int, place: int, _constant: bool) -> Any:
             result = operators[which](left, right)
             kind = type(left)
             if kind is not type(right) or kind not in _MEASURED:
                 return result
-            if len(known) == _OPERANDS and len(trail) & 7 != 1:
-                return result
+            if len(known) == _OPERANDS:
+                if self._may_stop:
+                    self._may_stop = False
+                    self._compares.tell(False)
+                if next(turns):
+                    return result
             if left == right:
                 apart = 0
             elif kind is int:
@@ -150,11 +171,13 @@ class Feedback:
         """Answers what is asked of a text; the text that would be a yes is what it was compared
         with."""
         note, known, closest = self.operands.append, self.operands, self.apart
-        took, trail = self.trail.append, self.trail
+        took, turns = self.trail.append, itertools.cycle(range(_SELDOM))
 
         def asks(method: Callable[..., Any], place: int, *given: Any) -> Any:
+            if len(known) == _OPERANDS and next(turns):
+                return method(*given)
             text = getattr(method, "__self__", None)
-            if type(text) in _TEXTS and (len(known) < _OPERANDS or len(trail) & 7 == 1):
+            if type(text) in _TEXTS:
                 apart = 0
                 for there, wanted in _wanted(text, method.__name__, given):
                     apart = _differing(there, wanted)

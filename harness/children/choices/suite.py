@@ -90,7 +90,7 @@ class SuiteEngine:
         folder = pathlib.Path(spec.folder)
         deaths = _deaths(folder)
         self._keeper = Keeper(channel, folder, loaded.own)
-        feedback = Feedback()
+        feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         self._around = Surroundings(
