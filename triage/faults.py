@@ -21,6 +21,7 @@ from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.kinds import OfBytes
 from fuzzfarm.targets.registry import Found, Registry
 from fuzzfarm.triage.minimize.jobs import Options as Reduction
 from fuzzfarm.triage.minimize.stored import minimize_crash
@@ -45,6 +46,8 @@ class Hunt:
     data: bytes = b""
     title: str = ""
     without: bool = False
+    program: tuple[str, ...] = ()
+    """Lines that tell a test case of Hypothesis: arguments, or the steps of a machine."""
 
     @property
     def found(self) -> bool:
@@ -61,6 +64,8 @@ class Terms:
     seed: int
     executions: int | None = None
     """Number of executions after which each check is over; None: its time ends it."""
+    minimizes: bool = True
+    """Whether the input that was found is made small."""
 
 
 def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, terms: Terms) -> Hunt:
@@ -80,10 +85,14 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     if crash is None:
         return Hunt(found.name, fault, seconds=seconds, executions=executions)
     known = load(home, crash.crash)
-    minimized = minimize_crash(
-        home, registry, known, Reduction(seconds=MINIMIZE_S, parallel=terms.parallel), _say_nothing
-    )
-    example = minimized.crash.example
+    if terms.minimizes:
+        reduction = Reduction(seconds=MINIMIZE_S, parallel=terms.parallel)
+        minimized = minimize_crash(home, registry, known, reduction, _say_nothing)
+        if minimized.result.interrupted:
+            raise KeyboardInterrupt  # it was meant for all hunts
+        known = minimized.crash
+    example = known.example
+    is_drawn = not isinstance(found.target.checks[known.checks[0]], OfBytes)
     return Hunt(
         target=found.name,
         fault=fault,
@@ -93,6 +102,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
         data=example.data,
         title=example.title,
         without=_fails_without(home, registry, example.selection, example.data),
+        program=tuple(example.failure.text.partition("\n\n")[0].splitlines()) if is_drawn else (),
     )
 
 

@@ -37,6 +37,7 @@ SHOWN_BYTES = 40
 @click.option("--jobs", "parallel", type=int, default=1, show_default=True, help="Workers.")
 @click.option("--only", default="*", metavar="GLOB", help="Only faults of these names.")
 @click.option("--seed", type=int, help="A whole number; else at random, and told.")
+@click.option("--minimize/--no-minimize", default=True, help="Make each input small (default).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object a line, for programs.")
 def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) -> int:
     """Plant each fault of TARGETs in the reference, and hunt it with the checks that must find it.
@@ -67,7 +68,9 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
     return 1 if missed else 0
 
 
-def _terms(seconds: float | None, executions: int | None, parallel: int, seed: int | None) -> Terms:
+def _terms(
+    seconds: float | None, executions: int | None, parallel: int, seed: int | None, minimize: bool
+) -> Terms:
     """The terms of every hunt, from the options as given."""
     if seconds is None:
         seconds = DEFAULT_S if executions is None else LONGEST_S
@@ -75,7 +78,9 @@ def _terms(seconds: float | None, executions: int | None, parallel: int, seed: i
         raise FarmError("give at least --seconds 3 and --jobs 1")
     if executions is not None and executions < 1:
         raise FarmError(f"--executions {executions}: give a number from 1 up")
-    return Terms(seconds, parallel, secrets.randbits(31) if seed is None else seed, executions)
+    return Terms(
+        seconds, parallel, secrets.randbits(31) if seed is None else seed, executions, minimize
+    )
 
 
 def _chosen(targets: Sequence[str], only: str, registry: Registry) -> Iterator[tuple[Found, str]]:
@@ -99,10 +104,12 @@ def _row(item: Hunt, chosen: Sequence[tuple[Found, str]]) -> str:
         return f"{head:{width}}  NOT FOUND in {item.seconds:.1f} s, {item.executions:,} executions"
     data = repr(item.data[:SHOWN_BYTES])[1:] + ("…" if len(item.data) > SHOWN_BYTES else "")
     also = "  FAILS WITHOUT THE FAULT, TOO" if item.without else ""
-    return (
+    shown = "" if item.program else f"{len(item.data)} bytes {data}  "
+    row = (
         f"{head:{width}}  {item.seconds:5.1f} s {item.executions:>9,} executions  :{item.check}  "
-        f"{len(item.data)} bytes {data}  {safe(item.title)}{also}"
+        f"{shown}{safe(item.title)}{also}"
     )
+    return "\n    ".join([row, *map(safe, item.program)])
 
 
 def _json(item: Hunt) -> str:
@@ -116,6 +123,7 @@ def _json(item: Hunt) -> str:
             "seconds": round(item.seconds, 3),
             "executions": item.executions,
             "input": item.data.hex(),
+            "program": item.program,
             "title": item.title,
             "fails_without": item.without,
         }

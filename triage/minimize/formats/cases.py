@@ -10,6 +10,7 @@ import dataclasses
 import functools
 import itertools
 import math
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -34,6 +35,8 @@ COUNTS_UP_TO = 64
 """Choices of a test case in which any number may be the count of what follows it."""
 MAX_ITEM = 3
 """Choices of one counted item, at most."""
+_RULE = re.compile(r"(?:(?<=F)|(?<=Fi))i(?=[Fb])")
+"""The number of a rule, among the kinds of choices: False, other booleans, integers."""
 SIMPLE = "0a A\n\0"
 """Tried for every letter and byte."""
 
@@ -67,10 +70,37 @@ class Cases:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """All passes, coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
-            *(cut_tail, blocks, counted, windows, pairs),
+            *(steps, cut_tail, blocks, counted, windows, pairs),
             *(numbers, together, contents),
         )
         return tuple(compose(self, pass_) for pass_ in several)
+
+
+def steps(problem: Problem[Choices]) -> None:
+    """Leave out whole steps of a machine. Any other cut shifts what later steps read, and a slow
+    machine has time for few tries."""
+    size = len(_step_starts(problem.current)) // 2
+    while size:
+        number = 0
+        while number < len(starts := _step_starts(problem.current)) - 1:
+            case = problem.current
+            ends = starts[min(number + size, len(starts) - 1) :][:2]  # one of them may be none
+            if problem.first(_without_steps(case, starts[number], end) for end in ends) is None:
+                number += size
+        size //= 2
+
+
+def _step_starts(case: Choices) -> list[int]:
+    """Places where a machine may draw a rule, and the end. Hypothesis draws False to go on, the
+    number of a rule, and whether that is switched off; before the first, how many rules are."""
+    kinds = "".join("F" if one is False else type(one).__name__[0] for one in case)
+    return [*(found.start() for found in _RULE.finditer(kinds)), len(case)]
+
+
+def _without_steps(case: Choices, start: int, end: int) -> Choices:
+    if end == len(case):
+        return (*case[: start - 1], True)  # the machine stops
+    return (*case[:start], *case[end:])
 
 
 def counted(problem: Problem[Choices]) -> None:
