@@ -29,6 +29,8 @@ from fuzzfarm.targets.oracles import Violation
 
 AGAIN: Final = 2
 """Number of times that a difference has to show again."""
+FAMILIAR: Final = 3
+"""Number of dialogs that showed a difference again, after which a worker believes it at once."""
 RARELY: Final = 8
 """One of so many short dialogs is played to a fake over its network."""
 ALONE: Final = 2
@@ -90,12 +92,14 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
 def _compare(steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool) -> None:
     prefix = subject.prefix if isinstance(subject, Shared) else b""
     match = Match(steps, pair, subject, short, prefix)
+    confirmed = repertoire.current().confirmed
     found = match.difference()
     for left in reversed(range(AGAIN)):
-        if found is None:
-            return
+        if found is None or (resource.every > 1 and confirmed[found[0]] >= FAMILIAR):
+            break
         found = match.difference(last=not left)
     if found is not None:
+        confirmed[found[0]] += 1
         raise Violation(*found)
 
 

@@ -30,6 +30,8 @@ class Repertoire:
     """Names of commands that the subject said it does not know."""
     told: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """Name of a command → dialogs that failed at it."""
+    confirmed: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    """Name of a difference → dialogs that showed it."""
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
 
     def of(self, group: str) -> tuple[Command, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import hmac
 import json
 from collections.abc import Mapping, Sequence
@@ -32,13 +33,17 @@ def key_of(cluster: str, secret: bytes) -> bytes:
 
 def sealed(key: bytes, content: bytes) -> bytes:
     """The content behind its code."""
-    return hmac.digest(key, content, "sha256")[:CODE_BYTES] + content
+    return _code(key, content) + content
+
+
+def _code(key: bytes, content: bytes) -> bytes:
+    return hashlib.blake2b(content, key=key, digest_size=CODE_BYTES).digest()
 
 
 def opened(key: bytes, data: bytes) -> bytes | None:
     """The content; None when it was sealed with another key."""
     code, content = data[:CODE_BYTES], data[CODE_BYTES:]
-    right = hmac.compare_digest(hmac.digest(key, content, "sha256")[:CODE_BYTES], code)
+    right = hmac.compare_digest(_code(key, content), code)
     return content if right or faults.on("trusts-strangers") else None
 
 

@@ -162,6 +162,7 @@ def test_dialogs_are_made_of_what_the_judge_describes(pair) -> None:
         *(b"FLUSHALL", b"flushdb", b"SHUTDOWN", b"CONFIG SET dir /", b"REPLICAOF localhost 1"),
         *(b"MIGRATE localhost 1 s 0 10", b"DEBUG SEGFAULT", b"EVAL x 0", b"SWAPDB 0 1"),
         *(b"MOVE s 1", b"SELECT 1", b"MODULE LOAD x", b"SUBSCRIBE x", b"SPOP t", b"RANDOMKEY"),
+        b"COPY s s2 db 1",
         b"XADD x * a 1",  # its id is the time
         *(b"XTRIM x MAXLEN ~ 1", b"XADD x MAXLEN ~ 1 1-0 a 1", b"SORT t BY w_* ALPHA STORE l"),
     ],
@@ -169,6 +170,15 @@ def test_dialogs_are_made_of_what_the_judge_describes(pair) -> None:
 def test_what_reaches_beyond_the_data_is_never_sent(pair, line: bytes) -> None:
     assert not sendable(parse(line), repertoire.current().commands)
     assert not is_sent("server", "flushall")
+
+
+def test_dialogs_cross_the_limits_of_compact_forms_and_reorder_options(pair) -> None:
+    draw = from_random(random.Random(5))
+    sent = [one.words for _ in range(3000) for one in parse(build(draw)) if isinstance(one, Send)]
+    assert {words[0] for words in sent if len(words) > 130} == {b"HSET", b"RPUSH", b"SADD", b"ZADD"}
+    assert any(words[0] == b"RPUSH" and sum(map(len, words)) > 7900 for words in sent)
+    orders = {tuple(word for word in words if word in (b"CH", b"INCR")) for words in sent}
+    assert {(b"CH", b"INCR"), (b"INCR", b"CH")} <= orders
 
 
 def test_nobody_waits_for_long(pair) -> None:
