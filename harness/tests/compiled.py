@@ -37,6 +37,12 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
         gc.enable()
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Put files into their order by name: every process has to have the same one."""
+    items.sort(key=lambda item: item.nodeid.partition("::")[0])
+
+
 def _is_folder(name: str) -> bool:
     return pathlib.Path(name).is_dir()
 

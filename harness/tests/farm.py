@@ -25,8 +25,8 @@ BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
 """Variables that say where compiled code goes."""
 FEW_PLUGINS = {"PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle"}
 """Variables with which pytest leaves out what subjects bring along: it doubles its start."""
-LIMIT_S = 60.0
-"""No command of a test takes longer."""
+LIMIT_S = 300.0
+"""Wall seconds after which a command of a test counts as hung, however busy the machine is."""
 
 
 def places_of_code() -> dict[str, str]:

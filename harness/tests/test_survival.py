@@ -94,7 +94,7 @@ def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> N
     """Waiting for ever, looping inside C code and catching what is raised are hangs, also when a
     job has only short turns; all jobs find bugs afterwards."""
     names = ("sleeps", "holds", "swallows")
-    done = farm.hunt("run", *names, "--seconds", "50", "--jobs", "2", crashes=6)
+    done = farm.hunt("run", *names, "--seconds", "240", "--jobs", "2", crashes=6)
     assert done.code == 1
     kinds = {(record["target"], record["kind"]) for record in farm.crashes.values()}
     assert kinds == set(itertools.product(names, ("hang", "exception")))

@@ -1,4 +1,5 @@
-"""Tests run beside one another, in two processes for each core; those marked `alone` do not.
+"""Tests run beside one another, in one process more than there are cores; those marked `alone` do
+not.
 
 pytest-xdist has no such mark. A pytest plugin, named in pyproject.toml. On a machine that is so
 busy, no test of Hypothesis fails for being slow.
@@ -6,7 +7,6 @@ busy, no test of Hypothesis fails for being slow.
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import fcntl
 import os
@@ -30,8 +30,8 @@ def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_xdist_auto_num_workers() -> int:
-    """Many tests wait for processes that they started: two workers keep a core busy."""
-    return 2 * len(os.sched_getaffinity(0))
+    """Many tests wait for processes that they started: one worker more keeps all cores busy."""
+    return len(os.sched_getaffinity(0)) + 1
 
 
 def pytest_configure() -> None:
@@ -40,24 +40,11 @@ def pytest_configure() -> None:
     settings.load_profile("busy")
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Order files so that no core is idle for long, alike in every process. Tests that run alone
-    come first, when nobody has to be waited for; files of many tests last, as these are short."""
-    counts = collections.Counter(item.path for item in items)
-    early = {item.path for item in items if _is_alone(item)}
-    items.sort(key=lambda it: (it.path not in early, counts[it.path], it.path, not _is_alone(it)))
-
-
-def _is_alone(item: pytest.Item) -> bool:
-    return item.get_closest_marker("alone") is not None
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
     """Each test, with what is set up and torn down for it, holds the project's folder: shared with
     others, or alone. The file of settings is the door, so that nobody overtakes one who waits."""
-    alone = _is_alone(item)
+    alone = item.get_closest_marker("alone") is not None
     folder, door = item.config.rootpath, item.config.inipath
     with contextlib.ExitStack() as turn:
         with _locked(door or folder / "pyproject.toml", fcntl.LOCK_EX):

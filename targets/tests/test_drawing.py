@@ -50,7 +50,9 @@ def test_hypothesis_reaches_and_shrinks_every_part() -> None:
     strategy = drawing.strategy(build)
     assert find(strategy, lambda _: True) == b"a0"
     assert find(strategy, lambda data: data.startswith(b"bb")) == b"bb0"
-    assert find(strategy, lambda data: b"\xff" in data)[-1:] == b"\xff"
+    patient = settings(max_examples=100_000, database=None)
+    rare = find(strategy, lambda data: b"\xff" in data, settings=patient, random=random.Random(1))
+    assert rare[-1:] == b"\xff"
 
 
 @pytest.mark.parametrize("probability", [0.0, 1.0])

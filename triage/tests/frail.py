@@ -13,6 +13,7 @@ import textwrap
 
 from fuzzfarm.harness.crashes.crash import Sighting
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.tests.farm import places_of_code
 
 BROKEN = """
     '''Reads what its first letter says.'''
@@ -211,7 +212,12 @@ def pytest_output(
     done = subprocess.run(
         [sys.executable, "-P", "-m", "pytest", "-rA", "-q", "-p", "no:cacheprovider", *tests],
         cwd=version,
-        env={"PATH": os.environ["PATH"], "PYTHONPATH": os.pathsep.join(map(str, places))},
+        env={
+            "PATH": os.environ["PATH"],
+            "PYTHONPATH": os.pathsep.join(map(str, places)),
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+            **places_of_code(),
+        },
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
