@@ -258,6 +258,15 @@ def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     return names[-1] if names else None
 
 
+def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
+    """The call that is shown as the place of a bug; None also where the subject is a program of its
+    own, and the farm's code only noticed."""
+    call = where(failure, own)
+    if call and failure.kind == "oracle" and not own and call.module.startswith(OURS):
+        return None
+    return call
+
+
 def title(failure: Failure, own: tuple[str, ...]) -> str:
     """Title of one line, as a person would write it: what, where, the message's first characters.
 
@@ -267,9 +276,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     message = failure.message
     if failure.kind == "hang":
         message = message.partition(ENDLESS_IN)[0]
-    call = where(failure, own)
-    if call and failure.kind == "oracle" and not own and call.module.startswith(OURS):
-        call = None  # the subject is a program of its own: this is only who noticed
+    call = blamed(failure, own)
     there = f" in {qualified_place(call)}" if call else ""
     if failure.kind == "oracle":
         head = f"{failure.about}{there}"

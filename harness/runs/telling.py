@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.fingerprint import where
+from fuzzfarm.harness.failures.fingerprint import blamed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets import rows
@@ -24,7 +24,7 @@ _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     """The crash with its smallest input so far; `suffix` ends the command that replays it."""
     example = crash.example
-    frame = where(example.failure, example.own)
+    frame = blamed(example.failure, example.own)
     place = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
     package = job.selected.subject.package
     return CrashTold(

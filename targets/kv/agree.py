@@ -61,7 +61,7 @@ def check(data: bytes, pair: Pair) -> None:
     known: Mapping[str, Command] = {}
     with watched(pair.judge, pair.subject):  # they are asked for what is known of them
         known = repertoire.current().commands
-    steps = sendable(dialog.parse(data), known)
+    steps = [step for step in sendable(dialog.parse(data), known) if not _is_too_new(step)]
     said = [step for step in steps if isinstance(step, Said)]
     short = len(said) <= ALONE
     waits = _speakers(said) > 1 and any(one.command.blocks for one in said)
@@ -74,6 +74,14 @@ def check(data: bytes, pair: Pair) -> None:
                 _compare(mine, pair, subject, short=short and subject is pair.networked)
         finally:
             subject.rest()
+
+
+def _is_too_new(step: Step | Said) -> bool:
+    """Whether a step has an option that came after the subject: all subjects share one corpus."""
+    if not isinstance(step, Said):
+        return False
+    options = repertoire.current().options(step.command)
+    return not all(options.get(word.upper(), True) for word in step.step.words[2:])
 
 
 def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server]:
@@ -143,8 +151,9 @@ class Match:
             if manner:
                 return f"agree: {manner}", _told(said, heard, right)
             found = self._of_step(said, heard, right, queue)
-            options = [word for word in said.step.words[1:] if word.isupper()]
-            landmarks.reach(name, *options[:2], kind(heard.reply), len(heard.looks))
+            options = repertoire.current().options(said.command).keys() & said.step.words
+            for option in (b"", *options):
+                landmarks.reach(name, option, kind(heard.reply), bool(heard.reply))
             if found == EXCUSED or (found == SAME and heard.closed):
                 return None  # from here on they hold, or know, different things
             told = queue if name == "EXEC" else [said]

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, some
+from fuzzfarm.targets.drawing import Draw, from_random, some
 from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.kv import dialog, repertoire, values
 from fuzzfarm.targets.kv.arguments import Stream, Writer
@@ -57,6 +58,11 @@ class Author:
         self._stream = Stream()
         self.steps: list[Step] = []
 
+    def resume(self, steps: Sequence[Step]) -> None:
+        """Begin with the steps of another dialog."""
+        self.steps = list(steps)
+        self._stream.last = sum(isinstance(one, Send) and one.words[0] == b"XADD" for one in steps)
+
     def go_on(self, speaker: int = 1) -> None:
         """Add a step, and what belongs to it."""
         draw = self._draw
@@ -101,7 +107,7 @@ class Author:
             reads = (b"XREADGROUP", b"GROUP", group, b"c", b"COUNT", count, b"STREAMS", key, b">")
             goes = ((b"XDEL", key, self._stream.known(draw)), (b"XTRIM", key, b"MAXLEN", count))
             life = [(b"XGROUP", b"CREATE", key, group, b"0"), reads, draw.choice(goes), reads]
-            lines += life[: draw.choice((1, 1, 2, 2, 3, 4))]
+            lines += life[: draw.choice((1, 1, 2, 2, 3, 4, 4, 4))]
         return lines
 
     def _key(self, theme: str) -> bytes:
@@ -165,4 +171,23 @@ def piece(draw: Draw) -> bytes:
     return dialog.write(author.steps)
 
 
-GRAMMAR: Final = Grammar(build, piece=piece, tokens=dialog.lines, fresh=0.6)
+def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
+    """A new dialog, or the beginning of this one with further commands on its keys, or this one
+    with other lines."""
+    draw = from_random(rng)
+    steps = dialog.parse(data)
+    named = {word for step in steps if isinstance(step, Send) for word in step.words[1:3]}
+    themes = [theme for theme in THEMES if named.intersection(values.KEYS[theme])]
+    if not themes or draw.chance(0.6):
+        return build(draw)[:max_size]
+    if draw.chance(0.3):
+        return _LINES.mutate(data, max_size, rng)
+    author = Author(draw, repertoire.current(), themes)
+    author.resume(steps[: draw.integer(1, MOST_STEPS)])
+    for _ in range(draw.integer(1, BRIEF_STEPS)):
+        author.go_on()
+    return dialog.write(author.steps)[:max_size]
+
+
+_LINES: Final = Grammar(build, piece=piece, tokens=dialog.lines)
+GRAMMAR: Final = Grammar(build, piece=piece, tokens=dialog.lines, change=change)

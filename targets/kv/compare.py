@@ -12,9 +12,9 @@ from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
 DIGITS: Final = 1e-13
 """Difference of two floats, as a part of them, that is a matter of their last digits."""
 NEAR_ZERO: Final = 1e-15
-GIST_WORDS: Final = 7
+GIST_WORDS: Final = 9
 _OWN_WORDS: Final = re.compile(
-    rb"[A-Za-z ,-]*?(?i:(?:unsupported|unknown|unrecognized) \w+)|[A-Za-z ,-]*"
+    rb"[A-Za-z ,-]*?(?i:(?:unsupported|unknown|unrecognized) \w+)|(?:[A-Za-z ,-]|\b't\b)*"
 )
 """Beginning of an error's text, before it quotes anything that the client said."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv.commands import Argument, Command, command_of
@@ -33,6 +33,7 @@ class Repertoire:
     confirmed: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """Name of a difference → dialogs that showed it."""
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
+    _options: dict[str, dict[bytes, bool]] = dataclasses.field(default_factory=dict)
 
     def of(self, group: str) -> tuple[Command, ...]:
         """The commands of a group that the subject has."""
@@ -51,6 +52,19 @@ class Repertoire:
         """Whether the subject has the command that these words begin with."""
         command = command_of(words, self.commands)
         return command is not None and command.name not in self.lacks and self.is_old(command.since)
+
+    def options(self, command: Command) -> Mapping[bytes, bool]:
+        """Word of each option of a command → whether the subject is new enough for it."""
+        if command.name not in self._options:
+            self._options[command.name] = dict(sorted(self._tokens(command.arguments, True)))
+        return self._options[command.name]
+
+    def _tokens(self, arguments: Sequence[Argument], taken: bool) -> Iterator[tuple[bytes, bool]]:
+        for argument in arguments:
+            is_taken = taken and self.takes(argument)
+            if argument.token:
+                yield argument.token, is_taken
+            yield from self._tokens(argument.parts, is_taken)
 
     def is_old(self, since: tuple[int, ...]) -> bool:
         """Whether the subject is as new as this."""

@@ -195,6 +195,15 @@ def test_nobody_waits_for_long_however_it_is_written(pair, told: bytes) -> None:
     assert [words[0][2], words[1][1], words[2][2]] == [b"0.02", b"0.02", b"20"]
 
 
+def test_an_option_that_came_after_the_subject_is_not_sent(hard_of_hearing) -> None:
+    data = b"SET s (b\nSET s 1 ifeq [b\n"
+    with pytest.raises(Violation, match="agree: SET"):
+        agree.check(data, hard_of_hearing)
+    older = repertoire.Repertoire(repertoire.current().commands, (7, 2))
+    repertoire.offer(lambda: older)
+    agree.check(data, hard_of_hearing)
+
+
 def test_mutations_are_dialogs_too(pair) -> None:
     rng = random.Random(3)
     data = b""
