@@ -33,6 +33,8 @@ FAMILIAR: Final = 3
 """Number of dialogs that showed a difference again, after which a worker believes it at once."""
 RARELY: Final = 8
 """One of so many short dialogs is played to a fake over its network."""
+NETWORK_SHARE: Final = 0.25
+"""Seconds that dialogs over that network may take for each second of all others."""
 ALONE: Final = 2
 """Commands of the longest dialog in which a defect of every reply is told: it would hide others."""
 CONTENTS: Final = {
@@ -69,10 +71,12 @@ def check(data: bytes, pair: Pair) -> None:
         steps = [step for step in steps if not (isinstance(step, Said) and step.command.blocks)]
     for subject in _places(pair, data, short=short, waits=waits):
         mine = own_only(steps, pair.judge) if isinstance(subject, Shared) else steps
+        began_s = time.monotonic()
         try:
             with watched(pair.judge, subject):
                 _compare(mine, pair, subject, short=short and subject is pair.networked)
         finally:
+            pair.played_s[subject is pair.networked] += time.monotonic() - began_s
             subject.rest()
 
 
@@ -90,6 +94,9 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
     is looked at alone."""
     if pair.networked is None or pair.networked is pair.subject:
         return [pair.subject]
+    is_timed = resource.every > 1 and not resource.steady
+    if is_timed and pair.played_s[True] > NETWORK_SHARE * pair.played_s[False] + 1.0:
+        return [] if waits else [pair.subject]
     if waits:
         return [pair.networked]
     if short and resource.every <= 1:
@@ -136,7 +143,7 @@ class Match:
         theirs, mine = self._play(self.steps)
         queues: dict[int, list[Said]] = {}
         for place, (said, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
-            if not isinstance(said, Said):
+            if not isinstance(said, Said) or heard.given_up:
                 continue
             name = said.command.name
             if isinstance(heard.reply, Refusal) and heard.reply.startswith(_LACKS):
@@ -164,6 +171,8 @@ class Match:
                 queue.append(said)
             elif name in ("EXEC", "DISCARD"):
                 queue.clear()
+        if any(heard.given_up for heard in mine):
+            return None
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
 
     @property

@@ -86,6 +86,8 @@ class Heard:
     """The server closed the connection behind the reply."""
     resp3: bool = False
     """A frame came that only RESP3 has, for which nobody asked."""
+    given_up: bool = False
+    """Nobody waited for the reply: a connection was lost, with a transaction on it."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -121,6 +123,9 @@ class Player:
         """Speakers within a transaction, and the keys that it names."""
         self._waits: set[int] = set()
         """Speakers whose last command may wait for another client."""
+        self._transacts: set[int] = set()
+        """Speakers who began a transaction at any time."""
+        self._gave_up = False
         self._hung = 0
         """Commands in a row that had no reply in time."""
 
@@ -138,7 +143,10 @@ class Player:
             if step.speaker != speaker:
                 self._hear_all()
                 speaker = step.speaker
-            self._say(step, heard[-1], number)
+            if self._gave_up:
+                heard[-1].given_up = True
+            else:
+                self._say(step, heard[-1], number)
         self._waits.clear()
         self._hear_all()
         for late in self._queued:
@@ -162,6 +170,7 @@ class Player:
             queued.update(keys)
         elif name in _OPENS:
             self._queued[step.speaker] = set()
+            self._transacts.add(step.speaker)
         else:
             mark = b"#%d" % number
             data.append(encode((b"PING", mark)))
@@ -226,8 +235,19 @@ class Player:
                 heard.trouble = "the connection is closed instead of a reply"
         self._server.hang_up(speaker)
         self._queued.pop(speaker, None)
-        if heard.closed and unread:  # what came behind was not read by the server
+        if speaker in self._transacts:
+            self._give_up()
+        elif heard.closed and unread:  # what came behind was not read by the server
             self._attempt(speaker, b"".join([later.data for later in unread]))
+
+    def _give_up(self) -> None:
+        """End the dialog. On a new connection, its rest would be within a transaction where it is
+        not meant to be, and might leave one open for the next dialog."""
+        self._gave_up = True
+        for speaker, unread in self._unread.items():
+            self._server.hang_up(speaker)
+            while unread:
+                unread.pop().heard.given_up = True
 
 
 def _to_the_mark(talk: Connection, mark: bytes, heard: Heard) -> None:

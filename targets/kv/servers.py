@@ -207,6 +207,8 @@ class Pair:
         self.judge = judge
         self.networked = networked
         self.configured = configured
+        self.played_s = {False: 0.0, True: 0.0}
+        """Whether over the network → wall seconds that dialogs have taken."""
         pair = weakref.ref(self)  # its servers end when nobody has it any more
 
         def known() -> Repertoire:
