@@ -42,6 +42,33 @@ class Schedules(Clients):
         self.cluster.run(1.0)
         self.restart(one, moves)
 
+    @rule(one=PLACES, other=PLACES, key=KEYS, late=st.booleans())
+    def take_turns(self, one: int, other: int, key: str, late: bool) -> None:
+        """A key has a value of one node, a small and a large one of another, whose clock may be
+        late, and is deleted by the first. All have heard of each before the next."""
+        second = self.target(one, other)
+        if late:
+            self.set_clock(second, -60.0)
+        for writer, size in ((one, 1), (second, 1), (second, 2000)):
+            self.write(writer, key, size, None)
+            self.cluster.settle()
+        self.delete(one, key)
+        self.cluster.settle()
+
+    @rule(one=PLACES, key=KEYS)
+    def end_unannounced(self, one: int, key: str) -> None:
+        """A value ends while its writer stands still."""
+        self.write(one, key, 1, 4.0)
+        self.cluster.run(3.0)
+        self.pause(one)
+        self.cluster.run(3.0)
+
+    @rule(one=PLACES)
+    def burst(self, one: int) -> None:
+        """More small entries than a byte counts travel in one datagram."""
+        self.write_many(one, 300, 1)
+        self.cluster.settle()
+
     @rule(one=PLACES, other=PLACES, dies=st.booleans())
     def answer_late(self, one: int, other: int, dies: bool) -> None:
         """An answer is overtaken by a later one, or reaches another life of who asked."""
