@@ -107,7 +107,7 @@ class Writer:
                 return [word for _ in range(times) for word in self._one(self.draw.choice(parts))]
             case "block":
                 if argument.name == "streams":
-                    self._count = some(self.draw, 1, 2)
+                    self._count = self.draw.integer(1, 2)
                 elif argument.token == b"" and argument.name == "polygon":
                     self._count = 3
                 return self._all(argument.parts)
@@ -162,7 +162,7 @@ def _id(writer: Writer, _argument: Argument) -> bytes:
         case "XREADGROUP":
             return b">" if draw.chance(0.75) else draw.choice((b"0", writer.stream.known(draw)))
         case "XREAD":
-            return draw.choice((b"0", b"0", b"$", b"+", writer.stream.known(draw)))
+            return draw.choice((b"0", b"0", b"0", b"0", b"$", b"+", writer.stream.known(draw)))
         case "XGROUP CREATE" | "XGROUP SETID":
             return draw.choice((b"0", b"0", b"$", writer.stream.known(draw)))
     return writer.stream.known(draw)

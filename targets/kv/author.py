@@ -22,7 +22,7 @@ THEMES: Final = (
     *("list",) * 4,
     *("set",) * 3,
     *("sorted-set",) * 5,
-    *("stream",) * 5,
+    *("stream",) * 8,
     *("geo", "geo", "bitmap", "bitmap", "hyperloglog"),
 )
 """Groups that dialogs are about, as often as they have something to get wrong."""
@@ -40,8 +40,8 @@ FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
 """Commands that put something there for others to work on; groups read, and entries go."""
 STOCKED: Final = 0.7
 """Share of dialogs that begin with full keys."""
-BRIEF_STEPS: Final = 4
-"""Most steps behind that, as a rule: the first difference hides all later ones."""
+BRIEF_STEPS: Final = 3
+"""Most steps between that and the last one, as a rule: the first difference hides all later ones."""
 GROUPED: Final = 0.6
 """Share of full streams that have a group: few would come to have one that works."""
 EXPIRING: Final = 0.7
@@ -73,6 +73,14 @@ class Author:
             command = self._any(theme if draw.chance(0.82) else "generic")
         if command is not None:
             self.say(command, theme, speaker)
+
+    def finish(self) -> None:
+        """Add the last step. It can hide nothing, so it goes to where most may be wrong."""
+        theme = self._draw.choice(self._themes)
+        commands = self._known.of(theme if self._draw.chance(0.85) else "generic")
+        lots = [command for command in commands for _ in range(self._known.promise(command))]
+        if lots:
+            self.say(self._draw.choice(lots), theme)
 
     def say(self, command: Command, theme: str, speaker: int = 1, key: bytes = b"") -> None:
         """Add a command; behind one that makes a value end soon, its end and another command."""
@@ -144,11 +152,12 @@ def build(draw: Draw) -> bytes:
         author.stock_up(theme)
     speakers = draw.choice((1, 1, 1, 1, 1, 1, 2, 3))
     brief = stocked and speakers == 1 and draw.chance(0.7)
-    for _ in range(1 + some(draw, 1, BRIEF_STEPS if brief else MOST_STEPS)):
+    for _ in range(some(draw, 0, BRIEF_STEPS) if brief else some(draw, 1, MOST_STEPS)):
         speaker = draw.integer(1, speakers)
         if speakers > 1 and draw.chance(0.3):
             _transact(draw, author, speaker)
         author.go_on(speaker)
+    author.finish()
     return dialog.write(author.steps)
 
 
@@ -184,8 +193,9 @@ def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
         return _LINES.mutate(data, max_size, rng)
     author = Author(draw, repertoire.current(), themes)
     author.resume(steps[: draw.integer(1, MOST_STEPS)])
-    for _ in range(draw.integer(1, BRIEF_STEPS)):
+    for _ in range(some(draw, 0, BRIEF_STEPS)):
         author.go_on()
+    author.finish()
     return dialog.write(author.steps)[:max_size]
 
 

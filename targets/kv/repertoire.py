@@ -15,6 +15,8 @@ from fuzzfarm.targets.kv.commands import Argument, Command, command_of
 
 LEAST: Final = 0.1
 """Share of its turns that every command gets."""
+EXHAUSTED: Final = 40
+"""Dialogs that failed at a command, after which it promises no more than others."""
 SORTED: Final = dict.fromkeys(("SORT", "SORT_RO"), ("list", "set", "sorted-set"))
 """Commands that servers call generic, and the groups whose values they are for."""
 
@@ -79,6 +81,12 @@ class Repertoire:
         if name not in self.lacks:
             self.lacks.add(name)
             self._groups.clear()
+
+    def promise(self, command: Command) -> int:
+        """Weight of a command as the last of a dialog: bugs are where options are, and beside other
+        bugs."""
+        weight = 1 + 2 * min(len(self.options(command)), 3)
+        return 2 * weight if 0 < self.told[command.name] < EXHAUSTED else weight
 
     def interest(self, name: str) -> float:
         """Share of its turns that a command still gets: it has less of them with each dialog that

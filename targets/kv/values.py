@@ -73,8 +73,8 @@ SECONDS: Final = (b"100", b"100", b"1000", b"50")
 RARE_SECONDS: Final = (b"0", b"-1", b"9223372036854775807", b"x", b"99999999999")
 MOMENTS: Final = (b"now+100s", b"now+1000s", b"now-5s", b"1", b"now+50s")
 MOMENTS_MS: Final = (b"now+100000ms", b"now+1000000ms", b"now-5000ms", b"1", b"now+50000ms")
-BLOCKED_S: Final = (b"0.002", b"0.005", b"0.005", b"-1")
-BLOCKED_MS: Final = (b"2", b"2", b"5", b"5", b"-1")
+BLOCKED_S: Final = (b"0.002", b"0.002", b"0.005", b"0.005", b"-1")
+BLOCKED_MS: Final = (b"1", b"1", b"1", b"2", b"2", b"5", b"5", b"-1")
 MOST_SHORT_MS: Final = 12
 """Milliseconds that a value lives which is written again after its end."""
 
