@@ -41,7 +41,7 @@ FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
 STOCKED: Final = 0.7
 """Share of dialogs that begin with full keys."""
 BRIEF_STEPS: Final = 3
-"""Most steps between that and the last one, as a rule: the first difference hides all later ones."""
+"""Most steps between full keys and the last one, as a rule: a difference hides later ones."""
 GROUPED: Final = 0.6
 """Share of full streams that have a group: few would come to have one that works."""
 EXPIRING: Final = 0.7

@@ -5,6 +5,7 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
+from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, PLACES, YEAR_S, Clients
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 
@@ -79,6 +80,7 @@ class Schedules(Clients):
         self.cluster.settle()
         if not writer.host.is_running:
             return
+        self.leave_alone(writer, self.place(self.target(one, other)))  # a third would know better
         link = self.link(one, other)
         self.delay(one, other, 2.5)
         self.cluster.promises.write(writer, "y", 1)
@@ -89,11 +91,12 @@ class Schedules(Clients):
             link.delay_s = 0.001
             self.cluster.promises.write(writer, "y", 1)
         self.cluster.run(4.0, step_s=0.2)
+        self.cluster.settle()  # the next restart would wipe out the traces
 
     @rule(one=PLACES, other=PLACES, key=KEYS, much=st.booleans())
     def miss_deletion(self, one: int, other: int, key: str, much: bool) -> None:
         """A node is away while a key is deleted, for longer than deletions are remembered. With
-        much to tell, all others begin anew as it comes back, and hear of both."""
+        much to tell, a third one begins anew, and hears some of the writer and the rest of it."""
         if not self.can_write(one):
             return
         writer, places = self.place(one), self.cluster.places
@@ -110,8 +113,19 @@ class Schedules(Clients):
         if writer.host.is_running:
             self.cluster.promises.delete(writer, key)
         self.cluster.run(GRACE_S + 5)
-        self.cluster.world.network.heal()
-        if much:
-            for number, place in enumerate(places):
-                if place is not writer and place is not away:
-                    self.restart(number, moves=False)
+        others = [place for place in places if place is not writer and place is not away]
+        if much and others:
+            new = others[0]
+            self.restart(places.index(new), moves=False)
+            self.leave_alone(new, writer)
+            self.cluster.world.waits(lambda: writer.name in new.node.members(), 10.0)
+            self.leave_alone(new, away)
+            self.cluster.run(10.0)
+        self.cluster.settle()
+
+    def leave_alone(self, *together: Place) -> None:
+        """Some nodes reach one another, and nobody else."""
+        network = self.cluster.world.network
+        network.heal()
+        rest = [place.host.address for place in self.cluster.places if place not in together]
+        network.part([place.host.address for place in together], rest)
