@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets import landmarks, resource
-from fuzzfarm.targets.kv import dialog, repertoire
+from fuzzfarm.targets.kv import culprits, dialog, repertoire
 from fuzzfarm.targets.kv.choices import Choice, choices, keys_of
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, kind
@@ -110,7 +110,9 @@ def _compare(steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short
     confirmed = repertoire.current().confirmed
     found = match.difference()
     for left in reversed(range(AGAIN)):
-        if found is None or (resource.every > 1 and confirmed[found[0]] >= FAMILIAR):
+        if found is None:
+            return
+        if resource.every > 1 and match.is_named and confirmed[found[0]] >= FAMILIAR:
             break
         found = match.difference(last=not left)
     if found is not None:
@@ -134,6 +136,8 @@ class Match:
     """Prefix of the names of its keys, on both."""
     slow_ms: int = 0
     """Milliseconds that both took together for the dialog."""
+    is_named: bool = True
+    """Whether the first play gives a difference its whole name."""
     _choices: Sequence[Choice] = ()
     """What was left to the server after each step; asked when something differs."""
 
@@ -165,8 +169,9 @@ class Match:
                 return None  # from here on they hold, or know, different things
             told = queue if name == "EXEC" else [said]
             if found != SAME and (heard.trouble or not self._choice(place).covers(told)):
-                repertoire.current().told[found[0]] += last
-                return f"agree: {found[0]}: {found[1]}", _told(said, heard, right)
+                is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
+                self.is_named = bool(is_plain) or not culprits.has_options(said)
+                return self._name(said, place, found, last=last), _told(said, heard, right)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
                 queue.append(said)
             elif name in ("EXEC", "DISCARD"):
@@ -174,6 +179,24 @@ class Match:
         if any(heard.given_up for heard in mine):
             return None
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
+
+    def _name(self, said: Said, place: int, found: Found, *, last: bool) -> str:
+        """Name of the difference at a step; the `last` time with the options that it needs."""
+
+        def differs(other: Said) -> bool:
+            if not self._may_send(other):
+                return False
+            theirs, mine = self._play([*self.steps[:place], other, *self.steps[place + 1 :]])
+            return self._of_step(other, mine[place], theirs[place], ()) == found
+
+        options = culprits.needed(said, differs) if last and not self.is_named else []
+        repertoire.current().told[found[0]] += last
+        return f"agree: {' '.join([found[0], *options])}: {found[1]}"
+
+    def _may_send(self, said: Said) -> bool:
+        """Whether the guards let a changed step through as it is."""
+        passed = sendable([said.step], repertoire.current().commands)
+        return said in (own_only(passed, self.pair.judge) if self.prefix else passed)
 
     @property
     def _sets(self) -> bool:

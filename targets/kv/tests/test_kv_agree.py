@@ -118,6 +118,7 @@ def test_ranges_by_letters_are_compared_where_scores_are_equal(commands, hard_of
     [
         (b"HSET h a [b\nHGET h a", "agree: HGET: another text"),
         (b"HSET h a [b\nHLEN h", "agree: HSET: it leaves a hash behind: another text"),
+        (b"ZADD z2 1 b\nZRANGE z2 [b + LIMIT 0 5 bylex", "agree: ZRANGE BYLEX: fewer items"),
         (b"ZADD z2 1 a 1 b\nZLEXCOUNT z2 [b +", "agree: ZLEXCOUNT: another number"),
     ],
 )
