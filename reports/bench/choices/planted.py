@@ -16,12 +16,13 @@ SIGN = "+"
 
 
 def planted() -> tuple[Case, ...]:
-    """A case for each fault of a target that has a machine."""
+    """A case for each fault that a target's machine has to find."""
     return tuple(
         Case(f"{name}{SIGN}{fault}", ANY, "", modules=_subject(found).instrument)
         for name, found in sorted(discover().found.items())
         if found.built_in and _machine(found) is not None
-        for fault in found.target.faults
+        for fault, about in found.target.faults.items()
+        if not about.checks or _machine(found) in map(found.target.checks.get, about.checks)
     )
 
 
