@@ -77,7 +77,7 @@ def is_assertion(statement: str, source: str) -> bool:
     """
     if re.match(r"raise AssertionError\b", statement) or asserts_truth(source):
         return True
-    match _parsed(source.strip()[:MAX_STATEMENT]) if source.lstrip().startswith("assert") else None:
+    match parsed(source.strip()[:MAX_STATEMENT]) if source.lstrip().startswith("assert") else None:
         case ast.Assert(test=ast.Compare(left=ast.Name(), comparators=[ast.Name()])):
             return True
     return False
@@ -89,7 +89,7 @@ def asserts_truth(source: str) -> bool:
     >>> asserts_truth("assert ok, why"), asserts_truth("assert a == b")
     (True, False)
     """
-    match _parsed(source.strip()[:MAX_STATEMENT]) if source.lstrip().startswith("assert") else None:
+    match parsed(source.strip()[:MAX_STATEMENT]) if source.lstrip().startswith("assert") else None:
         case ast.Assert(test=ast.Name() | ast.UnaryOp(operand=ast.Name())):
             return True
     return False
@@ -101,7 +101,7 @@ def states(statement: str) -> bool:
     >>> states("ensure(n != 7)"), states("parse(text)"), states("check(isinstance(n, int), n)")
     (True, False, True)
     """
-    tree = _parsed(statement.strip()[:MAX_STATEMENT])
+    tree = parsed(statement.strip()[:MAX_STATEMENT])
     match _failing_part(tree) if tree is not None else None:
         case ast.Call(args=[first, *_]) | ast.Call(keywords=[ast.keyword(value=first)]):
             return _is_condition(first)
@@ -125,7 +125,7 @@ def forwards(statement: str) -> bool:
     >>> forwards("ensure(ok)"), forwards("ensure(rows[0])")
     (True, False)
     """
-    tree = _parsed(statement.strip()[:MAX_STATEMENT])
+    tree = parsed(statement.strip()[:MAX_STATEMENT])
     match _failing_part(tree) if tree is not None else None:
         case ast.Call(args=[_, *_] as args):
             return all(isinstance(arg, ast.Name) for arg in args)
@@ -138,7 +138,7 @@ def hands_over(source: str) -> bool:
     >>> hands_over("same(total(rows), 7)"), hands_over("at = find(rows, 7)")
     (True, False)
     """
-    match _parsed(source.strip()[:MAX_STATEMENT]):
+    match parsed(source.strip()[:MAX_STATEMENT]):
         case ast.Expr(value=ast.Call() as call):
             return len(call.args) + len(call.keywords) > 1
     return False
@@ -146,7 +146,7 @@ def hands_over(source: str) -> bool:
 
 def literal(statement: str) -> str:
     """The first text that is written in it, as far as nothing is put into it; empty if none is."""
-    tree = _parsed(statement.strip()[:MAX_STATEMENT])
+    tree = parsed(statement.strip()[:MAX_STATEMENT])
     for node in ast.walk(tree) if tree is not None else ():
         match node:
             case ast.Constant(value=str() as text):
@@ -163,7 +163,7 @@ def shape(statement: str) -> Shape:
     >>> shape("x = self.rows[at]").text, shape("if name in found(").text, shape("a, b = c").text
     ('.rows[_]', '_ in found()', '_')
     """
-    tree = _parsed(statement.strip()[:MAX_STATEMENT])
+    tree = parsed(statement.strip()[:MAX_STATEMENT])
     if tree is None:
         return Shape()
     part = _failing_part(tree)
@@ -175,7 +175,7 @@ def shape(statement: str) -> Shape:
 
 
 @functools.lru_cache(maxsize=256)  # each version of a crash's fingerprint asks for the same ones
-def _parsed(text: str) -> ast.AST | None:
+def parsed(text: str) -> ast.AST | None:
     """The statement, which nobody may change; None if it cannot be read."""
     text, rest = _open_end(text[2:] if text.startswith("elif") else text)
     for ending in (rest, f"{rest} pass", f"{rest}: pass", f" _{rest}", f" _{rest}: pass"):
@@ -235,7 +235,7 @@ def surroundings(source: str) -> Shape:
     >>> surroundings("self.total = int(text)").text, surroundings("total = int(text)").text
     ('.total = int(_)', 'int(_)')
     """
-    tree = _parsed(source.strip()[:MAX_STATEMENT])
+    tree = parsed(source.strip()[:MAX_STATEMENT])
     if tree is None:
         return Shape()
     writer = _Writer(detailed=True)

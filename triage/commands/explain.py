@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.triage.explain import Side, explain, lines, to_json
-from fuzzfarm.triage.traceback_files import failure_in
+from fuzzfarm.triage.tracebacks.files import failure_in
 
 
 @click.command("explain")

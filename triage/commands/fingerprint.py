@@ -14,7 +14,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.triage.text import safe
-from fuzzfarm.triage.traceback_files import end, failure_in
+from fuzzfarm.triage.tracebacks.files import end, failure_in
 
 
 @click.command("fingerprint")

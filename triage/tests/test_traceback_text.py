@@ -9,8 +9,8 @@ import pytest
 from fuzzfarm.harness import outcome
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.triage.cli import triage
-from fuzzfarm.triage.traceback_files import MAX_BYTES
-from fuzzfarm.triage.traceback_text import read
+from fuzzfarm.triage.tracebacks.files import MAX_BYTES
+from fuzzfarm.triage.tracebacks.text import read
 
 BUGS = {
     "plain": """

@@ -22,7 +22,7 @@ from fuzzfarm.reports.bench.fingerprints.labelled import (
 )
 from fuzzfarm.reports.bench.fingerprints.simple_rules import RULES
 from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.triage.traceback_text import read
+from fuzzfarm.triage.tracebacks.text import read
 
 GOAL = 0.90
 """Pairwise F1 that our fingerprint is to reach."""

@@ -11,10 +11,11 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.triage.tracebacks.tools import HEADER
+
 MAX_ESCAPED = 1_000_000
 """Characters of one line with an escaped text in it that are looked at."""
 
-_HEADER = "Traceback (most recent call last):"
 _FIRST_LINE = re.compile(r"\(most recent call (?:last|first)\):\\n")
 _REST = {quote: re.compile(rf"(?:[^{quote}\\]|\\.)*", re.DOTALL) for quote in "\"'"}
 _ESCAPES = {r"\n": "\n", r"\t": "\t", r"\"": '"', r"\'": "'", "\\\\": "\\"}
@@ -93,8 +94,8 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
         if place and inside:  # short: what was there follows
             yield from _frame(place, inside["name"], frames)
             entry, frames = _Entry(), frames + 1
-        elif place and entry.indent and entry.name:  # long: it stands above
-            yield from _frame(place, entry.name, frames)
+        elif place and entry.indent:  # long: it stands above
+            yield from _frame(place, entry.name or "<module>", frames)
             yield f"    {entry.source}"
             yield from [entry.marks] if entry.marks else []
             frames += 1
@@ -116,6 +117,8 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
             entry.marks = " " * (4 + begin - entry.indent) + line.strip()
         elif defined := _DEFINED.match(line):
             entry.name = entry.name if entry.indent else defined["name"]
+        elif line.startswith(".0 = "):  # the argument of a comprehension, which has no `def`
+            entry.name = "<genexpr>"
         elif _TITLE.fullmatch(line):
             entry, frames = _Entry(), 0
             yield line
@@ -125,7 +128,7 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
 
 def _frame(place: re.Match[str], name: str, before: int) -> Iterator[str]:
     if not before:
-        yield _HEADER
+        yield HEADER
     yield f'  File "{place["file"]}", line {place["line"]}, in {name}'
 
 

@@ -25,9 +25,13 @@ from fuzzfarm.harness.failures.fingerprint import before_values
 from fuzzfarm.harness.failures.frames import knows_subject
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.triage.traceback_layouts import as_printed, unescaped
-from fuzzfarm.triage.traceback_logs import shape, stripped
-from fuzzfarm.triage.traceback_native import hung, last_death
+from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
+from fuzzfarm.triage.tracebacks.logs import shape, stripped
+from fuzzfarm.triage.tracebacks.native import hung, last_death
+from fuzzfarm.triage.tracebacks.records import unwrapped
+from fuzzfarm.triage.tracebacks.tools import as_interpreter
+from fuzzfarm.triage.tracebacks.unmarked import narrowed
+from fuzzfarm.triage.tracebacks.writers import of_last_writer
 
 MAX_REPEATS = 20
 """Frames made of one "[Previous line repeated …]": enough to see a recursion."""
@@ -35,6 +39,8 @@ MAX_LINE = 10_000
 """Characters of a line that are looked at."""
 MAX_DEPTH = 10
 """Groups in groups that are read; CPython prints no more."""
+MAX_WRAPS = 3
+"""Records within records that are opened, such as those of a JSON logger in those of Docker."""
 MAX_SHAPES = 8
 """Different marks of a log that are tried, the last one in the text first."""
 
@@ -65,13 +71,30 @@ _OURS = {
     **{f"{kind.__module__}.{kind.__name__}": kind.__name__ for kind in (Hang, Violation)},
 }
 """The farm's own classes as a traceback calls them → as a failure does."""
+_QUALIFIED = ("json.decoder.JSONDecodeError", "subprocess.CalledProcessError", "zipfile.BadZipFile")
+"""Usual errors that their own module raises: rich, IPython and Django print the last name only."""
 _KINDS = {"MemoryError": "memory", "Hang": "hang", "Violation": "oracle"}
 
 
 def read(text: str) -> Failure | None:
     """The failure of the last complete traceback or native stack in the text; None without one."""
-    whole = unescaped(_COLOUR.sub("", text).split("\n"))
-    lines = as_printed([line[:MAX_LINE].rstrip() for line in whole])
+    texts = [text]
+    while len(texts) <= MAX_WRAPS and (inner := unwrapped(texts[-1])) is not None:
+        texts.append(inner)
+    return next(filter(None, map(_of_log, reversed(texts))), None)
+
+
+def _of_log(text: str) -> Failure | None:
+    """The last failure in the lines of who wrote it, or else in all."""
+    plain = _COLOUR.sub("", text).replace("\xa0", " ").replace("\r\n", "\n").replace("\r", "\n")
+    lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain.split("\n"))]
+    own = None if last_death(lines) else of_last_writer(lines)
+    found = _of_lines(own) if own else None
+    return found if found is not None and found.frames else _of_lines(lines)
+
+
+def _of_lines(told: Sequence[str]) -> Failure | None:
+    lines = as_printed(as_interpreter(told))
     found = _last_traceback(lines)
     death = last_death(lines)
     if found is None or death is None:
@@ -246,11 +269,13 @@ def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
     after it."""
     told, message = error["type"], (error["message"] or "")[:2000]
     type_ = _OURS.get(told, told)
+    if frames and f"{frames[-1].module}.{told}" in _QUALIFIED:
+        type_ = f"{frames[-1].module}.{told}"
     kind = _KINDS[type_] if told in _OURS or type_ == "MemoryError" else "exception"
     if len(frames) > MAX_FRAMES:
         frames = [*frames[: MAX_FRAMES // 2], *frames[-(MAX_FRAMES // 2) :]]
     about = _compared(message) if kind == "oracle" else ""
-    return Failure(kind, type_, message, about, tuple(frames))
+    return Failure(kind, type_, message, about, narrowed(frames, f"{type_}: {message}"))
 
 
 def _compared(message: str) -> str:

@@ -1,0 +1,109 @@
+"""Tracebacks as shells, loggers and frameworks print them, rewritten as the interpreter does.
+
+What is not recognized stays as it is. Pure.
+"""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+HEADER: Final = "Traceback (most recent call last):"
+
+_NOTEBOOK: Final = re.compile(r"[\w.]+ *Traceback \(most recent call last\)")
+_CALLS: Final = (
+    re.compile(r'File "?(?P<file>[^"]+?)"?(?::|, line )(?P<line>\d+)(?:, in (?P<name>[^(]+).*)?'),
+    re.compile(r"Cell (?P<file>In ?\[\d+\]), line (?P<line>\d+)(?:, in (?P<name>[^(]+).*)?"),
+    re.compile(r"(?P<file>\S+\.py|<ipython-\S+>)(?P<line>) in (?P<name>[^(]+).*"),
+)
+"""Lines that begin a call in a listing: of IPython and stackprinter, of a cell, of IPython 7."""
+_ARROW: Final = re.compile(r"-*> +\d+ +(?P<source>.*)")
+_BOX: Final = re.compile(r"[╭┌+][─-]+ Traceback \(most recent call last\) [─-]+.")
+_BOXED_CALL: Final = re.compile(r"(?P<file>\S.*):(?P<line>\d+) ?in ?(?P<name>[\w<>.]+)")
+_BOXED_ARROW: Final = re.compile(r"[❱>] +\d+ [ │]*(?P<source>.*)")
+_ERROR_FIRST: Final = re.compile(r"\[ERROR\] (?P<error>[\w.]+(?:: .*)?)")
+_DJANGO: Final = re.compile(r"Exception Type: (?P<type>[\w.]+)(?: at .*)?")
+_SHELL: Final = re.compile(r"\S+ : (?=Traceback \()")
+_NOISE: Final = re.compile(
+    r"--- <exception caught here> ---"  # Twisted
+    r"|At .+:\d+ char:\d+| +\+ (?:CategoryInfo|FullyQualifiedErrorId) .*"  # PowerShell
+)
+
+
+def as_interpreter(lines: Sequence[str]) -> list[str]:
+    """The lines with the layouts of all these tools rewritten."""
+    for rewrite in (_of_boxes, _of_listings, _of_functions, _of_single_lines):
+        lines = list(rewrite(lines))
+    return list(lines)
+
+
+def _call(found: re.Match[str]) -> str:
+    name = (found["name"] or "<module>").rpartition(".")[2]
+    return f'  File "{found["file"]}", line {found["line"] or 0}, in {name}'
+
+
+def _of_listings(lines: Sequence[str]) -> Iterator[str]:
+    """IPython and stackprinter: each call is a listing, with an arrow at the line that ran."""
+    inside, has_arrows = False, any(map(_ARROW.fullmatch, lines))
+    for line in lines:
+        call = has_arrows and next(filter(None, (one.fullmatch(line) for one in _CALLS)), None)
+        if call:
+            yield from [_call(call)] if inside else [HEADER, _call(call)]
+            inside = True
+        elif inside and (arrow := _ARROW.fullmatch(line)):
+            yield f"    {arrow['source']}"
+        elif not (has_arrows and _NOTEBOOK.fullmatch(line)) and (not inside or line[:1].strip()):
+            inside = False
+            yield line
+
+
+def _of_boxes(lines: Sequence[str]) -> Iterator[str]:
+    """rich, and structlog's console: listings in a box, which breaks long paths into lines."""
+    inside, place = False, ""
+    for line in lines:
+        if not inside:
+            inside = _BOX.fullmatch(line) is not None
+            yield HEADER if inside else line
+            continue
+        inside = line.startswith(("│", "|"))
+        content = line[2:-1].rstrip()
+        arrow = _BOXED_ARROW.fullmatch(content)
+        if inside and not arrow and content[:1] not in " │|╭╰+":
+            place = f"{place}{content}"[-1000:]
+            continue
+        if call := _BOXED_CALL.fullmatch(place):
+            yield _call(call)
+        if arrow:
+            yield f"    {arrow['source']}"
+        place = ""
+
+
+def _of_functions(lines: Sequence[str]) -> Iterator[str]:
+    """AWS Lambda: the error stands before its calls."""
+    error = ""
+    for before, line in itertools.pairwise(["", *lines, ""]):
+        if error and not line.startswith(" "):
+            yield from [] if line.startswith(error.partition(":")[0]) else [error]
+            error = ""
+        if line == HEADER and (first := _ERROR_FIRST.fullmatch(before)):
+            error = first["error"]
+        yield line
+
+
+def _of_single_lines(lines: Sequence[str]) -> Iterator[str]:
+    """Django, loguru, Twisted and PowerShell: a few lines differ, or stand in between."""
+    in_noise = False
+    for line, following in itertools.pairwise([*lines, ""]):
+        in_noise = bool(_NOISE.fullmatch(line)) or (in_noise and line.startswith("+ "))
+        if in_noise:
+            continue
+        if django := _DJANGO.fullmatch(line):
+            yield f"{django['type']}: {following.removeprefix('Exception Value:').strip()}"
+        elif line.startswith('> File "'):
+            yield f" {line[1:]}"
+        elif shell := _SHELL.match(line):
+            yield line[shell.end() :]
+        else:
+            yield line.removeprefix("builtins.")

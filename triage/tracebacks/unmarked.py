@@ -1,0 +1,106 @@
+"""The part of a line that failed, where a traceback does not mark it with `^^^`.
+
+Python before 3.11 and most loggers print whole lines. The next call, or the error itself, mostly
+says which part it was; of several that fit, the one that runs first is taken. Pure.
+"""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures.statement import parsed, raises
+
+_SIGNS: Final = tuple(
+    (re.compile(error), steps)
+    for error, steps in (
+        (r"AttributeError: .*attribute '(\w+)'.*", r".\1"),
+        (r"KeyError: (\S*).*", r"[\1] [_] pop() remove()"),
+        (r".*pop (?:from|index).*", "pop() popleft()"),
+        (r".*(?:assignment index out of range|support item assignment)", "[]="),
+        (r"IndexError: .*|.* not subscriptable|.* indices must be .*", "[]"),
+        (r"ZeroDivisionError: .*", "/ // % divmod()"),
+        (r".*unsupported operand type\(s\) for ([^\s:=]+).*", r"\1"),
+        (r".*can only concatenate .*|.*can't concat .*", "+"),
+        (r".*can't multiply sequence .*", "*"),
+        (r".*negative shift count", "<< >>"),
+        (r".*' not supported between instances .*", "< sorted() sort() min() max()"),
+        (r".*argument of type .* iterable|.*'in <string>' requires .*", "in"),
+        (r".* values to unpack.*|.*cannot unpack .*", "a,b="),
+        (r".*could not convert string to float.*", "float()"),
+        (r".*cannot convert float .* to integer|.* integer string conversion.*", "int() round()"),
+        (r".*substring not found|.*subsection not found|.* is not in list", "index() rindex()"),
+        (r".*sequence item \d+: .*", "join()"),
+        (r"UnicodeDecodeError: .*", "decode() str()"),
+        (r"UnicodeEncodeError: .*", "encode() bytes()"),
+        (r"StopIteration: .*", "next()"),
+        (r"struct\.error: .*", "unpack() unpack_from() pack()"),
+        (r".*?\b(\w+)\(x?\).*", r"\1()"),
+    )
+)
+"""An error as it is printed → the steps that raise it, the likeliest first."""
+_HIDDEN: Final = {"__getitem__": "[]", "__setitem__": "[]=", "__init__": "A()", "__new__": "A()"}
+"""Functions that are called without their name → the step that does so."""
+_OPERATORS: Final[dict[type[ast.AST], str]] = {
+    **{ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Div: "/", ast.FloorDiv: "//", ast.Mod: "%"},
+    **{ast.Pow: "**", ast.LShift: "<<", ast.RShift: ">>", ast.BitAnd: "&", ast.BitOr: "|"},
+    **dict.fromkeys((ast.Lt, ast.LtE, ast.Gt, ast.GtE), "<"),
+    **{ast.BitXor: "^", ast.In: "in", ast.NotIn: "in"},
+}
+
+
+def narrowed(frames: Sequence[Frame], error: str) -> tuple[Frame, ...]:
+    """The calls of a traceback, each with the part of its line that failed; as they are if any has
+    marks. `error` is its last line."""
+    if not frames or any(frame.statement != frame.source for frame in frames):
+        return tuple(frames)
+    names = [frame.function for frame in frames[1:]]
+    wanted = [*([f"{name}()", _HIDDEN.get(name, f".{name}")] for name in names), _causes(error)]
+    return tuple(
+        dataclasses.replace(frame, statement=_part(frame.source, steps))
+        for frame, steps in zip(frames, wanted, strict=True)
+    )
+
+
+def _causes(error: str) -> list[str]:
+    for pattern, steps in _SIGNS:
+        if found := pattern.fullmatch(error[:200]):
+            return found.expand(steps).split()
+    return []
+
+
+def _part(source: str, steps: Sequence[str]) -> str:
+    """The first part of a line that is one of the steps; all of the line when none is."""
+    tree = None if raises(source) else parsed(source)
+    nodes = [] if tree is None else list(_in_order(tree))
+    fitting = (node for step in steps for node in nodes if step in _steps(node))
+    return next(map(ast.unparse, fitting), source)
+
+
+def _in_order(node: ast.AST) -> Iterator[ast.AST]:
+    """Nodes about as they are evaluated: operands first, and a value before what it is given to."""
+    children = list(ast.iter_child_nodes(node))
+    for child in reversed(children) if isinstance(node, ast.Assign) else children:
+        yield from _in_order(child)
+    yield node
+
+
+def _steps(node: ast.AST) -> tuple[str, ...]:
+    """Words for what a node does, as `_SIGNS` has them."""
+    match node:
+        case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
+            return (f"{name}()", "A()") if name[0].isupper() else (f"{name}()",)
+        case ast.Attribute(attr=name):
+            return (f".{name}",)
+        case ast.Subscript(slice=key, ctx=use):
+            told = repr(key.value) if isinstance(key, ast.Constant) else "_"
+            return "[]", f"[{told}]", "[]=" if isinstance(use, ast.Store) else "[]"
+        case ast.BinOp(op=sign) | ast.Compare(ops=[sign, *_]):
+            return (_OPERATORS.get(type(sign), ""),)
+        case ast.Tuple(ctx=ast.Store()):
+            return ("a,b=",)
+    return ()
