@@ -14,6 +14,7 @@ import tomllib
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.project import find_project
 from fuzzfarm.targets.registry import FARM, Registry
+from fuzzfarm.targets.saved import encoding_of, text_of
 
 NAME = re.compile(r"[a-z][a-z0-9_]*")
 TEMPLATES = {
@@ -108,7 +109,8 @@ def register(file: pathlib.Path, module: str) -> str | None:
 
     A table that is not there is appended; one that is there is the user's to edit.
     """
-    text = file.read_text(encoding="utf-8") if file.exists() else ""
+    data = file.read_bytes() if file.exists() else b""
+    text = text_of(data)
     table = tomllib.loads(text).get("tool", {}).get("fuzzfarm")
     named = table.get("targets", []) if table is not None else []
     if module in named:
@@ -118,7 +120,9 @@ def register(file: pathlib.Path, module: str) -> str | None:
     longer = f"{text}{gap}[tool.fuzzfarm]\n{line}\n"
     if table is not None or not _is_toml(longer):
         return line
-    file.write_text(longer, encoding="utf-8")
+    encoding = encoding_of(data)
+    end = "\r\n" if "\r\n".encode(encoding) in data else "\n"
+    file.write_bytes(data + longer[len(text) :].replace("\n", end).encode(encoding))
     return None
 
 

@@ -9,12 +9,19 @@ import functools
 import json
 import pathlib
 import random
-import re
 import traceback
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets import cpu_time, hypotheses, registry, requirements, resource, rows
+from fuzzfarm.targets import (
+    cpu_time,
+    dictionaries,
+    hypotheses,
+    registry,
+    requirements,
+    resource,
+    rows,
+)
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import (
     Fuzz,
@@ -32,8 +39,6 @@ from fuzzfarm.targets.selection import applicable
 from fuzzfarm.targets.wire import BOOFUZZ, dialogs
 from fuzzfarm.targets.wire.source import Source
 
-_ENTRY = re.compile(r'[^"]*"(?P<text>.+)"')
-_ESCAPE = re.compile(r'\\(?:(["\\])|x([0-9A-Fa-f]{2}))')
 _MISFITS = (TypeError, AttributeError, NameError)
 """Errors that say that check and adapter do not fit together, when raised in the target's code."""
 MUTATIONS = 20
@@ -51,36 +56,6 @@ def problems(found: Found) -> list[str]:
     adapted: dict[str, Any] = {}
     of_subjects = list(_of_subjects(found, adapted))
     return [*_of_names(found), *of_subjects, *_of_checks(found, adapted), *_of_faults(found)]
-
-
-def dictionary_entries(text: str) -> list[bytes]:
-    """The entries of a libFuzzer dictionary, read as libFuzzer does; ValueError names the line."""
-    entries = []
-    for number, line in enumerate(text.splitlines(), 1):
-        stripped = line.strip()
-        if not stripped or stripped.startswith("#"):
-            continue
-        found = _ENTRY.fullmatch(stripped)
-        if found is None:
-            raise ValueError(f'line {number}: write "bytes" or name="bytes", not {stripped!r}')
-        entries.append(_unescape(found["text"], number))
-    return entries
-
-
-def _unescape(text: str, number: int) -> bytes:
-    entry = bytearray()
-    at = 0
-    while at < len(text):
-        escape = _ESCAPE.match(text, at)
-        if escape is not None:
-            entry += escape[1].encode() if escape[1] else bytes([int(escape[2], 16)])
-            at = escape.end()
-        elif text[at] == "\\" or not (" " <= text[at] <= "~" or text[at] == "\t"):
-            raise ValueError(f'line {number}: {text[at]!r}: write \\\\, \\" or \\xHH for it')
-        else:
-            entry += text[at].encode()
-            at += 1
-    return bytes(entry)
 
 
 def _of_names(found: Found) -> Iterator[str]:
@@ -271,11 +246,10 @@ def _of_dictionary(found: Found, inputs: Inputs, where: str) -> Iterator[str]:
     if inputs.dictionary is None or not (found.corpus / inputs.dictionary).is_file():
         return
     try:
-        text = (found.corpus / inputs.dictionary).read_text(encoding="utf-8")
-        if not dictionary_entries(text):
+        if not dictionaries.read(found.corpus / inputs.dictionary):
             yield f"{where}: dictionary {inputs.dictionary} has no entries"
-    except ValueError as error:
-        yield f"{where}: dictionary {inputs.dictionary}: {error}"
+    except FarmError as refused:
+        yield f"{where}: {refused}"
 
 
 def _of_mutate(

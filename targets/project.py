@@ -7,6 +7,10 @@ import pathlib
 from typing import Any
 
 from fuzzfarm.targets.errors import FarmError, one_line
+from fuzzfarm.targets.saved import text_of
+
+SETTINGS = ("targets", "tests", "servers", "nightly", "release", "audit", "apps")
+"""Keys of the table `[tool.fuzzfarm]`."""
 
 
 def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | None:
@@ -36,4 +40,4 @@ def _tools_of(file: pathlib.Path, _state: tuple[int, ...]) -> Any:
     to parse a large one takes longer than all else that a short command does."""
     import tomllib
 
-    return tomllib.loads(file.read_text(encoding="utf-8")).get("tool", {})
+    return tomllib.loads(text_of(file.read_bytes())).get("tool", {})

@@ -22,7 +22,7 @@ from typing import Any
 from fuzzfarm.targets import old_names
 from fuzzfarm.targets.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.kinds import Check, Reference, Subject, Target
-from fuzzfarm.targets.project import find_project
+from fuzzfarm.targets.project import SETTINGS, find_project
 
 NAME = re.compile(r"[a-z][a-z0-9_-]*")
 """What targets, checks and subjects are called."""
@@ -207,6 +207,9 @@ def _of_project(start: pathlib.Path) -> Iterator[_Place | Broken]:
     if project is None:
         return
     file, table = project
+    for key in sorted(table.keys() - SETTINGS):
+        line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: there are {', '.join(SETTINGS)}"
+        yield Broken("pyproject.toml", FarmError(line))
     names = table.get("targets", [])
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         line = f'{file}: tool.fuzzfarm.targets must be a list of packages: ["my_fuzz_targets"]'

@@ -31,7 +31,7 @@ from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.children.strays import noted as strays
 from fuzzfarm.harness.children.strays import raise_first
 from fuzzfarm.harness.children.watch import Watch
-from fuzzfarm.targets import exemptions, remarks, vocabulary
+from fuzzfarm.targets import dictionaries, exemptions, remarks, vocabulary
 from fuzzfarm.targets.errors import FarmError
 
 Run = Callable[[bytes, Any], object]
@@ -325,7 +325,7 @@ class Engine:
 
 
 def _entries(path: str) -> str:
-    return pathlib.Path(path).read_text(encoding="utf-8") if path else ""
+    return words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
 
 
 def mixed(mutate: Mutate) -> Callable[[bytes, int, int], bytes]:

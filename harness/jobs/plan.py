@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.targets import dictionaries
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Inputs, OfBytes, Suite, Tests, engine_of, inputs_of, spelled
 from fuzzfarm.targets.registry import Registry
@@ -143,6 +144,9 @@ def make_jobs(
     single = [
         Job(item, _environment(item, home, extra), extra, asked_engine=engine) for item in selected
     ]
+    for path in dict.fromkeys(job.dictionary for job in single if not job.selected.found.built_in):
+        if path is not None:
+            dictionaries.read(path)  # a mistake in it is told now, not by each worker
     lanes = max(1, parallel // max(len(single), 1))
     jobs = [
         dataclasses.replace(job, lane=lane + 1)

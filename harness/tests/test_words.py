@@ -8,7 +8,7 @@ import types
 from typing import Any
 
 from fuzzfarm.harness.children.words import to_dictionary, words_of
-from fuzzfarm.targets.contract import dictionary_entries
+from fuzzfarm.targets.dictionaries import entries
 
 SOURCE = '''
 """A module of no importance."""
@@ -53,7 +53,7 @@ def test_what_the_code_compares_with_is_found(monkeypatch: Any) -> None:
 def test_a_dictionary_of_words_reads_back(monkeypatch: Any) -> None:
     """Every byte, quotes and backslashes too, comes back as it was."""
     words = [*_words(monkeypatch), bytes(range(20)), b'a"b\\c', "ü".encode()]
-    assert dictionary_entries(to_dictionary(words)) == words
+    assert entries(to_dictionary(words)) == words
 
 
 def test_modules_that_are_not_the_subjects_give_no_words(monkeypatch: Any) -> None:

@@ -9,6 +9,8 @@ import inspect
 import pathlib
 import tomllib
 
+from fuzzfarm.targets.saved import text_of
+
 
 @functools.cache
 def own_modules(root: pathlib.Path) -> tuple[str, ...]:
@@ -37,6 +39,6 @@ def _module(file: pathlib.PurePath) -> str:
 def _name(root: pathlib.Path) -> str:
     """The name in `pyproject.toml`; empty when there is none."""
     with contextlib.suppress(OSError, ValueError):
-        text = (root / "pyproject.toml").read_text(encoding="utf-8")
+        text = text_of((root / "pyproject.toml").read_bytes())
         return str(tomllib.loads(text).get("project", {}).get("name", ""))
     return ""

@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.errors import FarmError, one_line
 from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.saved import text_of
 from fuzzfarm.targets.tables import read
 
 T = TypeVar("T")
@@ -92,7 +93,7 @@ def project() -> Project:
         if not file.is_file():
             continue
         try:
-            told = tomllib.loads(file.read_text(encoding="utf-8"))
+            told = tomllib.loads(text_of(file.read_bytes()))
         except (ValueError, OSError) as error:
             raise FarmError(f"{file} cannot be read: {one_line(error)}: correct it") from error
         metadata = told.get("project")

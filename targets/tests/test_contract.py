@@ -12,7 +12,7 @@ import types
 import pytest
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import contract, growth, registry
+from fuzzfarm.targets import contract, dictionaries, growth, registry
 from fuzzfarm.targets.kinds import Fuzz, Property, Subject, Target
 from fuzzfarm.targets.registry import Found
 
@@ -207,19 +207,21 @@ def test_names_and_docstring_are_checked(sample: Found) -> None:
         ("# only\n\n  # remarks\n", []),
         ('"a"\n  name="b c" \n', [b"a", b"b c"]),
         (r'x="\x00\xfF\\\""', [b'\x00\xff\\"']),
+        ('"ä\\n" # a "word"', ["ä\n".encode()]),
+        (r'"\" #"', [b'" #']),
         ('quote="""', [b'"']),
     ],
 )
 def test_a_dictionary_is_read_as_libfuzzer_does(text: str, entries: list[bytes]) -> None:
     """Names are dropped, escapes are bytes."""
-    assert contract.dictionary_entries(text) == entries
+    assert dictionaries.entries(text) == entries
 
 
-@pytest.mark.parametrize("line", ["a", '""', '"a', 'a"', r'"\n"', r'"\x0"', '"ä"', '"a" # why'])
+@pytest.mark.parametrize("line", ["a", '""', '"a', 'a"', r'"\q"', r'"\x0"', '"a" why'])
 def test_a_malformed_dictionary_is_told(sample: Found, line: str) -> None:
     """With the number of the line, because libFuzzer would end the worker."""
     with pytest.raises(ValueError, match="line 2"):
-        contract.dictionary_entries(f'"fine"\n{line}\n')
+        dictionaries.entries(f'"fine"\n{line}\n')
     (sample.corpus / "dictionary.txt").write_text(f"{line}\n", encoding="utf-8")
     (told,) = contract.problems(sample)
-    assert "sample:fussy: dictionary dictionary.txt: line 1" in told
+    assert f"sample:fussy: dictionary {sample.corpus}/dictionary.txt: line 1" in told

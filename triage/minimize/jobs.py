@@ -19,7 +19,7 @@ from fuzzfarm.harness.children.batches import CAPACITY, Want, named
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.targets import rows
+from fuzzfarm.targets import dictionaries, rows
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Check, OfBytes, Tests, Wire
 from fuzzfarm.targets.registry import load
@@ -343,10 +343,11 @@ def _cases(check: Check, data: bytes) -> Cases | Dialogs | None:
 
 def _hints(job: Job) -> Hints:
     """Words of the job's dictionary, and the target's own idea of what a piece is."""
-    from fuzzfarm.triage.minimize.dictionary import read
-
     selected = job.selected
-    words = read(job.dictionary) if job.dictionary is not None else ()
+    known: set[bytes] = set()
+    with contextlib.suppress(FarmError):  # it is a help, not a need
+        known.update(dictionaries.read(job.dictionary) if job.dictionary is not None else ())
+    words = tuple(sorted(known, key=lambda word: (-len(word), word)))
     if job.inputs.tokens is None:
         return Hints(words)
     what = f"check {selected.check_name} of {selected.found.name}"

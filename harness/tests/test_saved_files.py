@@ -1,0 +1,55 @@
+"""Dictionaries and settings are read however they were saved, or refused with file and line."""
+
+from __future__ import annotations
+
+import pytest
+
+from fuzzfarm.harness import scaffold
+from fuzzfarm.harness.tests.examples import CLEAN
+from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets import dictionaries
+from fuzzfarm.targets.project import find_project
+
+WORDS = '# words\r\nword="café" # a drink\r\n'
+ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32")
+
+
+@pytest.fixture
+def mine(tmp_path):
+    return Farm(tmp_path / "home", write_project(tmp_path / "project", {"menu": Example(CLEAN)}))
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+def test_a_dictionary_has_the_same_words(tmp_path, encoding) -> None:
+    (tmp_path / "words").write_bytes(WORDS.encode(encoding))
+    assert dictionaries.read(tmp_path / "words") == ["café".encode()]
+
+
+def test_a_run_takes_an_accent_and_names_the_line_of_a_code_page(mine) -> None:
+    path = mine.project / "examples" / "menu" / "corpus" / "dictionary.txt"
+    path.write_bytes(WORDS.encode("utf-8"))
+    assert mine.fuzz("run", "menu", "--executions", "20").code == 0
+    path.write_bytes(WORDS.encode("cp1252"))
+    done = mine.fuzz("run", "menu", "--executions", "20")
+    assert done.code == 2
+    assert done.line.endswith(f"{path}: line 2: the byte 0xe9 is no UTF-8; save the file as UTF-8")
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+def test_settings_are_added_as_the_file_was_saved(tmp_path, encoding) -> None:
+    file, text = tmp_path / "pyproject.toml", '[project]\r\nname = "menu"\r\n'
+    file.write_bytes(text.encode(encoding))
+    assert scaffold.register(file, "mine") is None
+    assert (
+        file.read_bytes().decode(encoding) == f'{text}\r\n[tool.fuzzfarm]\r\ntargets = ["mine"]\r\n'
+    )
+    assert find_project(tmp_path)[1] == {"targets": ["mine"]}
+
+
+def test_a_misspelt_setting_is_named_and_stops_nothing_else(mine) -> None:
+    file = mine.project / "pyproject.toml"
+    file.write_text('[tool.fuzzfarm]\ntarget = ["examples"]\n', encoding="utf-8")
+    done = mine.fuzz("run", "menu", "--executions", "20")
+    assert (done.code, "has no setting 'target': there are targets," in done.line) == (2, True)
+    file.write_text('[tool.fuzzfarm]\ntargets = ["examples"]\nnote = 1\n', encoding="utf-8")
+    assert mine.fuzz("run", "m*u", "--executions", "20").code == mine.fuzz("list").code == 0
