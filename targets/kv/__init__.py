@@ -74,7 +74,7 @@ TARGET = Target(
             dictionary=None,
             max_size_bytes=12_288,  # a list of more than one node fits
             timeout_s=20.0,
-            weight=3.0,
+            weight=5.0,
         ),
         "machine": Machine(
             machine=f"{ME}.machine.stores:machine",

@@ -168,10 +168,12 @@ def _id(writer: Writer, _argument: Argument) -> bytes:
     return writer.stream.known(draw)
 
 
-def _edge(writer: Writer, _argument: Argument) -> bytes:
+def _edge(writer: Writer, argument: Argument) -> bytes:
     """Begin or end of a range: of ids, places or bytes."""
     draw = writer.draw
     if writer.command.group == "stream":
+        if draw.chance(0.5):  # or most ranges would be empty
+            return b"-" if argument.name == "start" else b"+"
         known = writer.stream.known(draw)
         return draw.choice((b"-", b"+", known, known, b"(" + known, b"0"))
     if writer.command.name in ("ZRANGE", "ZRANGESTORE") and draw.chance(0.5):
@@ -186,7 +188,7 @@ def _of(choices: Sequence[bytes]) -> Value:
 def _count(writer: Writer, _argument: Argument) -> bytes:
     if writer.command.name in BY_CHANCE:
         return EVERYTHING
-    return writer.draw.choice((b"1", b"1", b"2", b"3", b"10", b"0", b"-1"))
+    return writer.draw.choice((b"1", b"1", b"2", b"2", b"3", b"10", b"10", b"0", b"-1"))
 
 
 def _threshold(writer: Writer, _argument: Argument) -> bytes:

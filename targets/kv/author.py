@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.drawing import Draw, from_random, some
@@ -38,11 +39,11 @@ FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
     "hyperloglog": ("PFADD",),
 }
 """Commands that put something there for others to work on; groups read, and entries go."""
-STOCKED: Final = 0.7
+STOCKED: Final = 0.8
 """Share of dialogs that begin with full keys."""
 BRIEF_STEPS: Final = 3
 """Most steps between full keys and the last one, as a rule: a difference hides later ones."""
-GROUPED: Final = 0.6
+GROUPED: Final = 0.8
 """Share of full streams that have a group: few would come to have one that works."""
 EXPIRING: Final = 0.7
 """Share of values ending soon that are waited for, then written before anybody reads them."""
@@ -56,6 +57,8 @@ class Author:
         self._known = known
         self._themes = themes
         self._stream = Stream()
+        self._full: dict[str, Iterator[bytes]] = {}
+        """Theme → its keys that were filled, in turn: a command with two keys gets both."""
         self.steps: list[Step] = []
 
     def resume(self, steps: Sequence[Step]) -> None:
@@ -99,6 +102,7 @@ class Author:
         """Fill the usual key of a theme, and often a second one."""
         draw = self._draw
         keys = sorted(set(values.KEYS[theme]))[: draw.integer(1, 2)]
+        self._full[theme] = itertools.cycle(keys)
         grouped = draw.chance(GROUPED)
         for key in keys:
             lines = self._entries(key, grouped) if theme == "stream" else stock(draw, theme, key)
@@ -122,6 +126,8 @@ class Author:
         """A key of the theme, seldom another one."""
         if self._draw.chance(0.06):
             return self._draw.choice(values.NAMES)
+        if theme in self._full and self._draw.chance(0.6):
+            return next(self._full[theme])
         return self._draw.choice(values.KEYS[theme])
 
     def _filler(self, theme: str) -> Command | None:

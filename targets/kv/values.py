@@ -67,7 +67,7 @@ ENCODINGS: Final = (
     b"u4",
 )
 TYPES: Final = (b"string", b"list", b"set", b"zset", b"hash", b"stream", b"x")
-GROUPS: Final = (b"g", b"g", b"g", b"g2")
+GROUPS: Final = (*(b"g",) * 7, b"g2")
 CONSUMERS: Final = (b"c", b"c", b"c2")
 SECONDS: Final = (b"100", b"100", b"1000", b"50")
 RARE_SECONDS: Final = (b"0", b"-1", b"9223372036854775807", b"x", b"99999999999")
