@@ -135,6 +135,9 @@ class Fuzz(Terms):
     dictionary: str | None = "dictionary.txt"
     """libFuzzer dictionary, below the target's corpus folder; need not exist."""
     max_size_bytes: int = dataclasses.field(default=4096, kw_only=True)
+    rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
+    """Whether libFuzzer changes bytes in an eighth of a grammar's inputs instead of half: for a
+    slow check whose bugs lie behind the parser."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

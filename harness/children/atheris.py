@@ -33,6 +33,7 @@ from fuzzfarm.harness.children.strays import raise_first
 from fuzzfarm.harness.children.watch import Watch
 from fuzzfarm.targets import dictionaries, exemptions, remarks, vocabulary
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
 Execute = Any  # a function whose __code__ the watch looks for
@@ -291,7 +292,9 @@ class Engine:
         return None if self._spec.plain_mutations else self._loaded.mutate
 
     def _mutator(self) -> dict[str, Any]:
-        return {} if self._grammar is None else {"custom_mutator": mixed(self._grammar)}
+        check = self._loaded.check
+        ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
+        return {} if self._grammar is None else {"custom_mutator": mixed(self._grammar, ways)}
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
@@ -328,10 +331,10 @@ def _entries(path: str) -> str:
     return words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
 
 
-def mixed(mutate: Mutate) -> Callable[[bytes, int, int], bytes]:
-    """The target's own mutator, mixed with libFuzzer's: one call in four is libFuzzer's alone.
+def mixed(mutate: Mutate, ways: int) -> Callable[[bytes, int, int], bytes]:
+    """The target's own mutator, mixed with libFuzzer's: one call in `ways` is libFuzzer's alone.
 
-    A quarter of the target's results go through libFuzzer once more, which blurs what the grammar
+    As many of the target's results go through libFuzzer once more, which blurs what the grammar
     keeps too clean. Deterministic for a seed.
     """
     import atheris
@@ -340,7 +343,7 @@ def mixed(mutate: Mutate) -> Callable[[bytes, int, int], bytes]:
     library: Any = atheris  # `Fuzz` puts another `Mutate` into the module: look it up at each call
 
     def choose(data: bytes, max_size: int, seed: int) -> bytes:
-        way = seed & 3
+        way = seed % ways
         if way == 0:
             return cast(bytes, library.Mutate(data, max_size))
         rng.seed(seed)

@@ -72,6 +72,7 @@ TARGET = Target(
             summary="replies and what is left behind are those of the newest Valkey",
             grammar=f"{ME}.author:GRAMMAR",
             dictionary=None,
+            rarely_blurred=True,
             max_size_bytes=12_288,  # a list of more than one node fits
             timeout_s=20.0,
             weight=5.0,

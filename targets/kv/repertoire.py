@@ -85,7 +85,8 @@ class Repertoire:
     def promise(self, command: Command) -> int:
         """Weight of a command as the last of a dialog: bugs are where options are, and beside other
         bugs."""
-        weight = 1 + 2 * min(len(self.options(command)), 3)
+        optional = sum(one.optional and not one.token for one in command.arguments)
+        weight = 1 + 2 * min(len(self.options(command)) + optional, 3)
         return 2 * weight if 0 < self.told[command.name] < EXHAUSTED else weight
 
     def interest(self, name: str) -> float:
