@@ -205,9 +205,10 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     assert "DID NOT RUN" in rows["path-policy"]
     assert "it did not report" in rows["path-policy"]
     assert "no data" in rows["release-audit"]
-    assert [title.partition(" in ")[0] for title in titles] == [
+    beginnings = [
         *("RuntimeError", "lemon: too slow", "release: `false` ends with 0"),
         *("release: a program for Windows is none", "release: stall: page /: title"),
     ]
+    assert [title[: len(one)] for title, one in zip(titles, beginnings, strict=True)] == beginnings
     (sarif,) = server.alerts
     assert len(sarif["runs"][0]["results"]) == 5
