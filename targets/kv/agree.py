@@ -18,7 +18,7 @@ from fuzzfarm.targets.kv.choices import Choice, choices, keys_of
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, kind
 from fuzzfarm.targets.kv.dialog import Step
-from fuzzfarm.targets.kv.differences import claims, is_excused, terms_of
+from fuzzfarm.targets.kv.differences import ENDED_FIELDS, claims, is_excused, terms_of
 from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
 from fuzzfarm.targets.kv.sendable import Said, sendable
 from fuzzfarm.targets.kv.servers import Pair, watched
@@ -66,9 +66,9 @@ def check(data: bytes, pair: Pair) -> None:
     steps = [step for step in sendable(dialog.parse(data), known) if not _is_too_new(step)]
     said = [step for step in steps if isinstance(step, Said)]
     short = len(said) <= ALONE
-    waits = _speakers(said) > 1 and any(one.command.blocks for one in said)
+    waits = _speakers(said) > 1 and any(one.waits for one in said)
     if waits and pair.networked is None:  # nobody can speak while another one waits
-        steps = [step for step in steps if not (isinstance(step, Said) and step.command.blocks)]
+        steps = [step for step in steps if not (isinstance(step, Said) and step.waits)]
     for subject in _places(pair, data, short=short, waits=waits):
         mine = own_only(steps, pair.judge) if isinstance(subject, Shared) else steps
         began_s = time.monotonic()
@@ -246,6 +246,9 @@ class Match:
             lacks = isinstance(mine, Refusal) and mine.startswith(_LACKS)
             terms = Terms(slack=2 + self.slow_ms) if LOOKED[look] == "its time to live" else PLAIN
             if not lacks and difference(mine, theirs, terms):
+                is_hlen = look == len(LOOKS) and b"hash" in right.looks[place - look : place]
+                if is_hlen and ENDED_FIELDS.excuses(self.steps):
+                    continue
                 return name, f"it leaves a key behind that differs in {LOOKED[look]}"
         return SAME
 
@@ -266,7 +269,7 @@ class Match:
         what = difference(
             mine, theirs, terms_of(said.command, words, self.slow_ms, sets=self._sets)
         )
-        if not what:
+        if not what or (said.command.name == "HLEN" and ENDED_FIELDS.excuses(self.steps)):
             return SAME
         return (
             EXCUSED

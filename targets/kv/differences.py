@@ -10,6 +10,8 @@ from fuzzfarm.targets.exemptions import Exemption, declare
 from fuzzfarm.targets.kv import repertoire
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import Terms, named
+from fuzzfarm.targets.kv.dialog import Step, life_ms
+from fuzzfarm.targets.kv.sendable import Said
 from fuzzfarm.targets.kv.talk import Refusal, Reply
 
 ANY_ORDER: Final = b"nondeterministic_output_order"
@@ -151,6 +153,11 @@ def _have_scores(members: Reply) -> bool:
     return isinstance(members, list) and len({*map(str, members[1::2])}) > 1
 
 
+def _ends_a_field(steps: Sequence[Step | Said]) -> bool:
+    said = (one for one in steps if isinstance(one, Said))
+    return any(one.command.group == "hash" and life_ms(one.step.words) for one in said)
+
+
 DECLARED: Final = (
     Exemption("ranges in patterns", "bytes above 127 have a sign in C, or none", _is_signed),
     Exemption("options with a NUL", "servers in C read them up to there, some of them", _is_cut),
@@ -177,7 +184,11 @@ COUNTED: Final = Exemption(
     _is_about_counters,
 )
 """Excuse of a dialog that `claims` something, asked with both replies."""
-declare((*DECLARED, BY_LETTERS, COUNTED))
+ENDED_FIELDS: Final = Exemption(
+    "HLEN behind the end of a field", "it counts until the server has removed it", _ends_a_field
+)
+"""Excuse of the length of a hash, asked with the steps of its dialog."""
+declare((*DECLARED, BY_LETTERS, COUNTED, ENDED_FIELDS))
 
 
 def claims(words: Sequence[bytes]) -> bool:

@@ -45,6 +45,7 @@ class _Heard:
         if line or not select.select([self._connection], [], [], MOMENT_S)[0]:
             return line
         if not self._connection.recv(1, socket.MSG_PEEK):
+            self._connection.shutdown(socket.SHUT_WR)  # or the fake sends our error as a reply
             raise EOFError("the client is gone")
         return bytes(self._file.readline(*size))
 

@@ -15,6 +15,7 @@ from typing import Final, Protocol
 
 from fuzzfarm.targets.kv import dialog
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
+from fuzzfarm.targets.kv.sendable import may_wait
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, encode
 from fuzzfarm.targets.kv.values import NAMES
 
@@ -182,24 +183,24 @@ class Player:
         sent = _Sent(heard, b"".join(data), mark, looks)
         self._unread.setdefault(step.speaker, []).append(sent)
         self._buffers.setdefault(step.speaker, []).append(sent.data)
-        if name in self._blocks:
+        if name in self._blocks and may_wait(words):
             self._waits.add(step.speaker)
         else:
             self._waits.discard(step.speaker)
 
     def _hear_all(self) -> None:
-        """Send what was said, and read the replies of all that do not wait."""
+        """Send what was said, and read all replies but that to a last command which waits: a server
+        with threads has done only what it has answered."""
         for speaker, buffer in self._buffers.items():
             if buffer:
                 self._attempt(speaker, b"".join(buffer))
                 buffer.clear()
         for speaker, unread in self._unread.items():
-            if speaker in self._waits:
+            while len(unread) > (speaker in self._waits):
+                self._hear(speaker, unread)
+            if unread:
                 # A reply to another client says that the server has read the command by now.
                 self._server.ask(b"PING")
-                continue
-            while unread:
-                self._hear(speaker, unread)
 
     def _attempt(self, speaker: int, data: bytes) -> None:
         with contextlib.suppress(Closed):  # it is told where the first reply is missing

@@ -41,6 +41,11 @@ class Said:
     step: Send
     command: Command
 
+    @property
+    def waits(self) -> bool:
+        """Whether its reply may wait for another client."""
+        return self.command.blocks and may_wait(self.step.words)
+
 
 def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Step | Said]:
     """The steps that may be sent. What ends within a dialog has ended before the next command:
@@ -64,7 +69,7 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
             opened.add(step.speaker)
         elif command.name in ("EXEC", "DISCARD"):
             opened.discard(step.speaker)
-        waits = command.blocks and _may_wait(step.words)
+        waits = command.blocks and may_wait(step.words)
         waiting += waits
         if waits and waiting > MOST_WAITING:
             continue
@@ -100,7 +105,7 @@ def _leaves(command: Command, words: Sequence[bytes]) -> bool:
     return command.name == "COPY" and any(word.upper().startswith(b"DB") for word in words[3:])
 
 
-def _may_wait(words: Sequence[bytes]) -> bool:
+def may_wait(words: Sequence[bytes]) -> bool:
     """Whether a command that can wait does so: some do only when they are told to."""
     return words[0].upper() not in _READS or b"BLOCK" in map(bytes.upper, words)
 
