@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import gc
+import sys
 from typing import Final
 
 from fuzzfarm.harness.children import bytecode
@@ -12,6 +13,7 @@ YOUNG: Final = 50_000
 """New objects between two collections of garbage: about as many as a program's imports make, which
 all stay."""
 _USUAL: Final = gc.get_threshold()
+_FREEZES_ALL_DICTIONARIES: Final = sys.version_info >= (3, 14)
 
 
 def begin() -> None:
@@ -27,6 +29,12 @@ def begin() -> None:
 def loaded() -> None:
     """Collect garbage as usual from now on, so that the subject takes no more memory than it would
     elsewhere; what imports have made is left out."""
+    entropy = sys.modules.get("hypothesis.internal.entropy")
+    if entropy is not None and _FREEZES_ALL_DICTIONARIES:
+        # On its first use, Hypothesis asks the collector who holds its random numbers, and warns if
+        # that is frozen: an error in many suites.
+        with entropy.deterministic_PRNG():
+            pass
     gc.freeze()
     gc.set_threshold(*_USUAL)
     gc.enable()

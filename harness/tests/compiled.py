@@ -32,9 +32,8 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
             return (yield)
     finally:
         folders[:] = usual
-        gc.freeze()
+        start.loaded()
         gc.set_threshold(start.YOUNG)
-        gc.enable()
 
 
 @pytest.hookimpl(tryfirst=True)

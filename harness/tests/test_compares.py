@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import sys
 
 import pytest
 
@@ -51,7 +52,7 @@ def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
     done = python(SCRIPT, str(tmp_path))
     assert done.returncode == 0, done.stderr
     first, quiet, again, quiet_again = json.loads(done.stdout)
-    assert first[0] == again[0] == 3
+    assert first[0] == again[0] == (3 if sys.version_info < (3, 12) else 8)  # with those inlined
     assert quiet[0] == quiet_again[0] == 0
     assert first[1:3] == quiet[1:3] == again[1:3]
     assert first[3] == again[3] == 7 * quiet[3]
