@@ -93,7 +93,7 @@ def due_peak() -> bool:
 
     Asked after `due` said no.
     """
-    return every <= 1 or _sampling.calls % max(1, every // 8) == 0
+    return every <= 1 or _sampling.calls % (every // 8 or 1) == 0
 
 
 def peak(action: Callable[[], object]) -> int:

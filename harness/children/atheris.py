@@ -106,7 +106,8 @@ class Engine:
             memory[start : start + size] = data
             executions += 1
             if executions == turn:
-                turn += switch()
+                turn += STRETCH
+                switch()
             header[0], header[1] = size + 1, executions
             remember(data)
             clear()

@@ -136,6 +136,11 @@ def write() -> None:
         counts.view[:] = bytearray(counts.copy(counts.hits))
 
 
+def reached() -> int:
+    """Number of branches that libFuzzer has been told of."""
+    return sum(len(counts.view) for counts in _used)
+
+
 def features(kinds: bytes) -> Iterator[Iterator[int]]:
     """Features of the current execution, file by file. `kinds` maps each count to the lowest bits
     of its feature, and only 0 to 0."""

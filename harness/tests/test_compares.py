@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from fuzzfarm.harness.children.compares import Pace
 from fuzzfarm.harness.tests.test_children import python
 
 pytest.importorskip("atheris")
@@ -34,14 +35,13 @@ counts.begin(ctypes.addressof(memory))
 told, usual = [], atheris._trace_cmp
 atheris._trace_cmp = lambda *terms: told.append(terms[:2]) or usual(*terms)
 compares, seen = Compares(("subject",)), []
-for _ in range(4):
+for turn in range(4):
     told.clear()
     counts.clear()
     result = subject.Reader().read(5)
     counts.write()
     seen.append([len(told), result, bytes(memory).hex()])
-    stretch = compares.switch()
-    seen[-1].append(stretch)
+    compares.tell(turn % 2 == 1)
 print(json.dumps(seen))
 """
 
@@ -55,7 +55,17 @@ def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
     assert first[0] == again[0] == (3 if sys.version_info < (3, 12) else 8)  # with those inlined
     assert quiet[0] == quiet_again[0] == 0
     assert first[1:3] == quiet[1:3] == again[1:3]
-    assert first[3] == again[3] == 7 * quiet[3]
+
+
+@pytest.mark.parametrize(
+    ("when_told", "in_pauses", "least", "most"),
+    [(0, 0, 0.02, 0.025), (1, 0, 0.45, 0.5), (1, 1, 0.05, 0.07), (0, 1, 0.05, 0.07)],
+)
+def test_their_share_follows_what_they_find(when_told, in_pauses, least, most):
+    pace, told = Pace(), [True]
+    for _ in range(2000):
+        told.append(pace.tells(when_told if told[-1] else in_pauses))
+    assert least <= sum(told) / len(told) <= most
 
 
 LONG = """

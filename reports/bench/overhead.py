@@ -1,7 +1,8 @@
 """What our worker costs: its executions per second as a ratio to plain atheris.
 
-The same check, instrumentation, seed inputs and random seed on both sides, and nothing that goes by
-the clock or by addresses in memory, so both execute the same inputs. What counts is the CPU time of
+Both sides have the same check, instrumented modules, seed inputs, mutations and random seed, and
+nothing that goes by the clock or by addresses in memory.
+What counts is the CPU time of
 the process between libFuzzer's own `INITED` and `DONE` lines: wall time would measure the
 neighbours too. Even so, on a shared machine the same second of CPU time does more work at one
 moment than at another; so both sides run at once, on one core, in the kernel's turns of
@@ -29,7 +30,6 @@ from fuzzfarm.harness.early import ROOT
 from fuzzfarm.targets.kinds import Inputs, inputs_of
 from fuzzfarm.targets.registry import load, open_target
 
-GOAL = 1.0
 ADDR_NO_RANDOMIZE = 0x0040000
 """Flag of `personality(2)`."""
 SIDES = ("fuzzfarm.harness.children.atheris", "fuzzfarm.reports.bench.plain")
@@ -40,27 +40,30 @@ SILENCE_S = 120.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """One check to measure; `goal`: it must reach `GOAL`."""
+    """One check to measure; `goal`: the least ratio, or 0 for none."""
 
     name: str
     package: str
     check: str
     subject: str
     executions: int
-    goal: bool
+    goal: float
+    first: bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"
+    """Input that both sides begin with, beside the seeds of the check."""
 
 
+FORMATS = "fuzzfarm.reports.bench.formats"
+QUERY = b"SELECT a, count(*) FROM t JOIN u ON t.id = u.id WHERE b IN (1, 'x') GROUP BY a"
 CASES = (
-    Case("resp:parse", "fuzzfarm.targets.resp", "parse", "reference", 30_000, True),
-    Case("sqlparse.format", "fuzzfarm.reports.bench.formats", "format", "sqlparse", 2_000, True),
-    Case("sql:total@reference", "fuzzfarm.targets.sql", "total", "reference", 5_000, True),
-    Case("mysql:packets@reference", "fuzzfarm.targets.mysql", "packets", "reference", 10_000, True),
-    Case("path:total@reference", "fuzzfarm.targets.path", "total", "reference", 50_000, True),
-    Case("wasm:load@reference", "fuzzfarm.targets.wasm", "load", "reference", 5_000, True),
-    Case("formats:total@reference", "fuzzfarm.targets.formats", "total", "reference", 1_500, True),
-    Case(
-        "nothing (the floor)", "fuzzfarm.reports.bench.formats", "nothing", "none", 1_000_000, False
-    ),
+    Case("resp:parse", "fuzzfarm.targets.resp", "parse", "reference", 30_000, 1.5),
+    Case("sqlparse.format", FORMATS, "format", "sqlparse", 5_000, 2.5),
+    Case("sqlglot.parse", FORMATS, "parse", "sqlglot", 10_000, 1.7, QUERY),
+    Case("sql:total@reference", "fuzzfarm.targets.sql", "total", "reference", 5_000, 1.0),
+    Case("mysql:packets@reference", "fuzzfarm.targets.mysql", "packets", "reference", 10_000, 1.5),
+    Case("path:total@reference", "fuzzfarm.targets.path", "total", "reference", 50_000, 1.0),
+    Case("wasm:load@reference", "fuzzfarm.targets.wasm", "load", "reference", 5_000, 1.0),
+    Case("formats:total@reference", "fuzzfarm.targets.formats", "total", "reference", 1_500, 1.0),
+    Case("nothing (the floor)", FORMATS, "nothing", "none", 1_000_000, 0.0),
 )
 MUTATIONS = 2000
 """Calls by which the cost of a mutator is measured."""
@@ -222,7 +225,7 @@ def _spec(case: Case, seed: int, scratch: pathlib.Path, fds: tuple[int, int]) ->
     shutil.rmtree(scratch, ignore_errors=True)
     corpus = scratch / "corpus"
     corpus.mkdir(parents=True)
-    (corpus / "seed").write_bytes(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n")
+    (corpus / "seed").write_bytes(case.first)
     _, seeds = _inputs(case)
     spec = Spec(
         job="overhead",
@@ -269,7 +272,7 @@ def table(rows: list[Measured]) -> Iterator[str]:
         "(per CPU second, without the mutator; and CPU time of one call of it)"
     )
     for row in rows:
-        goal = f">= {GOAL}" if row.case.goal else "none"
+        goal = f">= {row.case.goal}" if row.case.goal else "none"
         cost = "none" if row.mutator_us is None else f"{row.mutator_us:.0f} us"
         yield (
             f"{row.case.name:24} {statistics.median(row.ours):>10,.0f} "

@@ -29,7 +29,7 @@ class Cursor:
 
     def counted(self) -> int:
         """A length-encoded number that is not NULL."""
-        first = self.number(1)
+        first = self.take(1)[0]
         if first < 0xFB:
             return first
         width = {0xFC: 2, 0xFD: 3, 0xFE: 8}.get(first)

@@ -125,18 +125,24 @@ class Dialog:
     @classmethod
     def read(cls, data: bytes, *, prepares: bool = True) -> Dialog:
         """Any bytes are a dialog. A client that does not prepare statements queries instead."""
-        options = Options.read(data)
-        if options.command == "prepare" and not prepares:
-            options = dataclasses.replace(options, command="query")
-        if options.command == "prepare":
-            # Parameters are text of any kind, which few character sets have.
-            options = dataclasses.replace(options, charset=CHARSETS[0])
+        options = _options(data[:OPTIONS_BYTES], prepares)
         return cls(options, tuple(_one_large(_packets(data[OPTIONS_BYTES:]), may_be_large(data))))
 
     @property
     def large(self) -> bool:
         """Whether a packet beyond 16 MiB is in it."""
         return any(_is_large(packet) for packet in self.packets)
+
+
+@functools.lru_cache(maxsize=4096)
+def _options(data: bytes, prepares: bool) -> Options:
+    options = Options.read(data)
+    if options.command != "prepare":
+        return options
+    if not prepares:
+        return dataclasses.replace(options, command="query")
+    # Parameters are text of any kind, which few character sets have.
+    return dataclasses.replace(options, charset=CHARSETS[0])
 
 
 def _packets(data: bytes) -> list[Packet]:

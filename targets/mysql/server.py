@@ -88,7 +88,7 @@ class Server:
     def received(self, data: bytes) -> None:
         """Take what the client sends, packet by packet."""
         self.sent += data
-        while True:
+        while self._taken < len(self.sent):
             header = self.sent[self._taken : self._taken + 4]
             size = int.from_bytes(header[:3], "little")
             end = self._taken + 4 + size
@@ -110,6 +110,10 @@ class Server:
             self._turn += 1
             if len(self._pending) > LARGE_CHUNK:
                 size = max(size, LARGE_CHUNK)
+        if size >= len(self._pending):
+            piece = bytes(self._pending)
+            self._pending.clear()
+            return piece
         with memoryview(self._pending) as pending:  # which may be 16 MiB: copied once
             piece = bytes(pending[:size])
         del self._pending[:size]

@@ -57,7 +57,7 @@ class Implementation:
         declare(() if self.declines is None else (self.declines,))
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True)  # to freeze it would take 3 % of an execution
 class Outcome:
     """What came out of one stream: its frames, and the error that ended it, if one did."""
 
@@ -74,9 +74,9 @@ def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
         return ()
     if subject.guide is not None:
         run(subject.guide, (data,))
-    plain = subject.variants and not subject.resp3 and _RESP3.search(data) is None
-    more = (variant for variant in subject.variants if not (plain and variant.resp3))
-    return (subject, *more)
+    if subject.resp3 or not subject.variants or _RESP3.search(data):
+        return (subject, *subject.variants)
+    return (subject, *[variant for variant in subject.variants if not variant.resp3])
 
 
 def run(subject: Implementation, chunks: Iterable[bytes]) -> Outcome:

@@ -19,6 +19,8 @@ AGGREGATES3: Final = b"*%~>|"
 PAIRED: Final = b"%|"
 NOT_A_NUMBER: Final = "invalid integer"
 _DOUBLE_CHARACTERS: Final = frozenset(b"0123456789+-.eE")
+_new: Final = tuple.__new__
+"""Maker of a named tuple, in a third of the time that its class takes."""
 
 
 class Token(NamedTuple):
@@ -62,12 +64,12 @@ def scan(data: bytes, *, resp3: bool = False, limits: Limits = CONTRACT) -> list
         try:
             end = _frame(data, at, tokens, resp3=resp3, limits=limits)
         except Refused as refused:
-            units.append(Unit(at, len(data), False, str(refused), tokens))
+            units.append(_new(Unit, (at, len(data), False, str(refused), tokens)))
             break
         if end < 0:
-            units.append(Unit(at, len(data), False, "", tokens))
+            units.append(_new(Unit, (at, len(data), False, "", tokens)))
             break
-        units.append(Unit(at, end, True, "", tokens))
+        units.append(_new(Unit, (at, end, True, "", tokens)))
         at = end
     return units
 
@@ -96,23 +98,21 @@ def _frame(data: bytes, at: int, tokens: list[Token], *, resp3: bool, limits: Li
         payload = None if line is not None else data[at + 1 :]
         left[-1] -= 1
         begin, at = at, end + 2
+        tokens.append(_new(Token, (kind, line, depth, owner, key, inside, payload)))
         if kind in lines:
-            tokens.append(Token(kind, line, depth, owner, key, inside, payload))
             if line is None:
                 return -1
             _require_line(kind, line)
         elif kind in payloads:
-            tokens.append(Token(kind, line, depth, owner, key, inside, payload))
             length = _length(kind, line, limits.bulk)
             if length == -2 or (length >= 0 and at + length + 2 > len(data)):
                 return -1
             if length >= 0:
                 payload = data[at : at + length]
-                tokens[-1] = tokens[-1]._replace(payload=payload)
+                tokens[-1] = _new(Token, (kind, line, depth, owner, key, inside, payload))
                 _require_payload(kind, payload)
                 at += length + 2
         elif kind in aggregates:
-            tokens.append(Token(kind, line, depth, owner, key, inside, payload))
             count = _count(kind, line, depth, limits)
             if count == -2:
                 return -1
@@ -122,7 +122,6 @@ def _frame(data: bytes, at: int, tokens: list[Token], *, resp3: bool, limits: Li
                 kinds.append(kind)
                 starts.append(begin)
         else:
-            tokens.append(Token(kind, line, depth, owner, key, inside, payload))
             raise Refused(f"unexpected type byte: 0x{kind:02x}")
     return at
 

@@ -16,7 +16,7 @@ from fuzzfarm.targets.errors import FarmError
 @click.option("--rounds", type=int, default=3, show_default=True, help="Pairs of runs, at once.")
 @click.option("--only", default="*", metavar="GLOB", help="Only checks that match.")
 def command(rounds: int, only: str) -> int:
-    """Executions per second of our worker, as a ratio to plain atheris on the same inputs.
+    """Executions per second of our worker, as a ratio to plain atheris on the same checks.
 
     Exit 1 when the median ratio of a check with a goal is below it.
     """
@@ -33,4 +33,4 @@ def command(rounds: int, only: str) -> int:
             click.echo(f"{case.name}: done", err=True)
     for line in overhead.table(rows):
         click.echo(line)
-    return 1 if any(row.case.goal and row.ratio < overhead.GOAL for row in rows) else 0
+    return 1 if any(row.ratio < row.case.goal for row in rows) else 0

@@ -11,6 +11,13 @@ TARGET = Target(
             instrument=("sqlparse",),
             requires=("sqlparse>=0.5",),
         ),
+        "sqlglot": Subject(
+            adapter="fuzzfarm.reports.bench.formats.subjects:sqlglot_parse",
+            summary="sqlglot.parse",
+            package="sqlglot",
+            instrument=("sqlglot",),
+            requires=("sqlglot>=30",),
+        ),
         "none": Subject(
             adapter="fuzzfarm.reports.bench.formats.subjects:nothing", summary="no parser"
         ),
@@ -20,6 +27,12 @@ TARGET = Target(
             check="fuzzfarm.reports.bench.formats.subjects:check",
             summary="any text formats",
             subjects=("sqlparse",),
+            max_size_bytes=256,
+        ),
+        "parse": Fuzz(
+            check="fuzzfarm.reports.bench.formats.subjects:check",
+            summary="any text is read or refused",
+            subjects=("sqlglot",),
             max_size_bytes=256,
         ),
         "nothing": Fuzz(

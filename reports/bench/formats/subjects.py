@@ -1,7 +1,8 @@
-"""What is called as fast as can be: sqlparse, and nothing."""
+"""What is called as fast as can be: sqlparse, sqlglot, and nothing."""
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 
 
@@ -14,6 +15,22 @@ def sqlparse_format() -> Callable[[bytes], object]:
         try:
             return sqlparse.format(data.decode("latin-1"), reindent=True)
         except SQLParseError:
+            return None
+
+    return run
+
+
+def sqlglot_parse() -> Callable[[bytes], object]:
+    """`sqlglot.parse` of the bytes as Latin-1."""
+    import sqlglot
+
+    logging.getLogger("sqlglot").disabled = True
+    sqlglot.parse("SELECT 1")  # which imports the rest
+
+    def run(data: bytes) -> object:
+        try:
+            return sqlglot.parse(data.decode("latin-1"))
+        except Exception:  # plain atheris would end at the first bug, and only speed is asked for
             return None
 
     return run
