@@ -1,159 +1,136 @@
 """Counts of branches that were taken, which the bytecode of the subject keeps itself.
 
-atheris has each branch call a function. To count in a list takes a tenth of that time:
+atheris has each branch call a function. To count in a constant of the code takes a tenth of that
+time:
 
-    counts.hits[number] = MORE[counts.hits[number]]
+    branch.hits = MORE[branch.hits]
 
 What an execution reached is copied behind it to the counters of libFuzzer, which knows no other. A
 subject has many more branches than its inputs reach, so only those that any execution has reached
-are copied, in the order in which they were.
+are cleared and copied, in the order in which they were.
 """
 
 from __future__ import annotations
 
 import ctypes
-import itertools
-import operator
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
 """Count → the next one."""
 KIND_BITS: Final = 4
 """Lowest bits of a feature, which say how often its branch was taken."""
-_all: Final[dict[tuple[str, int], Counts]] = {}
-"""Path of a source file, and the number of its branches → counts of its branches."""
-_found: Final[list[Counts]] = []
-"""Those with a branch that was reached for the first time."""
-_used: Final[list[Counts]] = []
-"""Those that executions have reached."""
 
 
-class _Never:
-    """Stand-in for the count of a branch that no execution has reached yet."""
+class Branch:
+    """One branch. `number` is that of a counter of libFuzzer's which was reserved for it."""
 
-    __slots__ = ("_counts",)
+    __slots__ = ("hits", "number")
 
-    def __init__(self, counts: Counts) -> None:
-        self._counts = counts
+    def __init__(self, number: int) -> None:
+        self.number = number
+        self.hits: Any = self
+        """Count in the current execution; the branch itself until an execution has reached it."""
 
     def __index__(self) -> int:
-        """The count 0, behind which 1 is looked up."""
-        _found.append(self._counts)
+        """The count 0, which is asked for when the branch is reached for the first time."""
+        _found.append(self)
         return 0
 
-
-class Counts:
-    """Counts of the branches of one source file."""
-
-    __slots__ = ("_first", "_numbers", "_path", "bases", "copy", "hits", "never", "rest", "view")
-
-    def __init__(self, path: str, size: int, reserve: Callable[[], int]) -> None:
-        """`size` branches; `reserve` gives the number of another counter of libFuzzer's."""
-        self._path = path
-        self.never = _Never(self)
-        self.hits: list[Any] = [self.never] * size
-        """Count of each branch in the current execution."""
-        self.rest = self.hits[:]
-        """Count of each branch at the beginning of an execution."""
-        self._numbers: list[int] = []
-        """Branches that were reached, in the order in which their counters are."""
-        self._first = reserve()
-        for _ in range(size):  # one more than there are, see `grow`
-            reserve()
-        self.copy: Callable[[list[Any]], Any] = operator.itemgetter(slice(0))
-        """Function that takes the counts of the reached branches out of those of all."""
-        self.bases: list[int] = []
-        """Lowest feature of each reached branch."""
-        self.view = memoryview(b"")
-        """Counters of the reached branches, in the memory of libFuzzer."""
-
-    def __reduce__(self) -> tuple[Callable[[str, int], Counts], tuple[str, int]]:
+    def __reduce__(self) -> tuple[Callable[[int], Branch], tuple[int]]:
         """Subjects copy and store functions, with all that is in their code."""
-        return _of, (self._path, len(self.hits))
-
-    def forget(self) -> None:
-        """Begin anew: what imports have reached is not what inputs do."""
-        self.rest = [self.never] * len(self.rest)
-        self.hits[:] = self.rest
-        self._numbers.clear()
-
-    def grow(self, start: int) -> bool:
-        """Take in the branches that were reached for the first time; `start` is the address of
-        libFuzzer's first counter, or 0. Returns whether any was ever reached."""
-        for number, (hit, rest) in enumerate(zip(self.hits, self.rest, strict=True)):
-            if rest is self.never and hit is not rest:
-                self._numbers.append(number)
-                self.rest[number] = 0
-        if not self._numbers:  # the execution was interrupted before it had counted
-            return False
-        numbers = self._numbers if len(self._numbers) > 1 else self._numbers * 2
-        self.copy = operator.itemgetter(*numbers)  # of a single one, it would not be a tuple
-        if start:
-            counters = (ctypes.c_ubyte * len(numbers)).from_address(start + self._first)
-            self.view = memoryview(counters).cast("B")
-        else:
-            self.bases = [self._first + number << KIND_BITS for number in numbers]
-        return True
+        return _numbered, (self.number,)
 
 
-def _of(path: str, size: int) -> Counts:
-    return _all[path, size]
+class _Row:
+    """Counters of libFuzzer that follow each other, and the branches that were given one."""
+
+    __slots__ = ("branches", "room", "view")
+
+    def __init__(self, address: int, size: int) -> None:
+        self.branches: list[Branch] = []
+        self.room = memoryview((ctypes.c_ubyte * size).from_address(address)).cast("B")
+        self.view = self.room[:0]
 
 
-def counts_of(path: str, size: int, reserve: Callable[[], int]) -> Counts:
-    """Counts of the branches of a source file, the same ones whenever it is loaded."""
-    if (path, size) not in _all:
-        _all[path, size] = Counts(path, size, reserve)
-    return _all[path, size]
-
-
+_files: Final[dict[tuple[str, int], list[Branch]]] = {}
+"""Path of a source file, and the number of its branches → its branches."""
+_found: Final[list[Branch]] = []
+"""Branches that were just reached for the first time."""
+_reached: Final[dict[Branch, None]] = {}
+_rows: Final[dict[int, _Row]] = {}
+"""Number of its first counter → row."""
 _start = 0
 """Address of libFuzzer's first counter; 0: it has none yet."""
+
+
+def _numbered(number: int) -> Branch:
+    own = next(file for file in _files.values() if file[0].number <= number <= file[-1].number)
+    return own[number - own[0].number]
+
+
+def branches_of(path: str, size: int, reserve: Callable[[], int]) -> list[Branch]:
+    """The `size` branches of a source file, the same ones whenever it is loaded. `reserve` gives
+    the number of another counter of libFuzzer's."""
+    if (path, size) not in _files:
+        _files[path, size] = [Branch(reserve()) for _ in range(size)]
+    return _files[path, size]
 
 
 def begin(start: int) -> None:
     """Write to the counters at this address from now on; 0: they are asked for by `features`."""
     global _start  # noqa: PLW0603 - libFuzzer has one address for the whole process
     _start = start
-    for counts in _all.values():
-        counts.forget()
+    for branch in (*_found, *_reached):  # what imports have reached is not what inputs do
+        branch.hits = branch
     _found.clear()
-    _used.clear()
+    _reached.clear()
+    _rows.clear()
 
 
 def clear() -> None:
     """Begin an execution."""
-    for counts in _used:
-        counts.hits[:] = counts.rest
+    if _found:  # between executions, or by one that failed
+        _take_in()
+    for branch in _reached:
+        branch.hits = 0
 
 
 def write() -> None:
     """Tell libFuzzer what was counted since."""
-    if _found and _start:
+    if _found:
         _take_in()
-    for counts in _used:
-        counts.view[:] = bytearray(counts.copy(counts.hits))
+    for row in _rows.values():
+        row.view[:] = bytearray([branch.hits for branch in row.branches])
 
 
 def reached() -> int:
-    """Number of branches that libFuzzer has been told of."""
-    return sum(len(counts.view) for counts in _used)
+    """Number of branches that executions have reached."""
+    return len(_reached)
 
 
-def features(kinds: bytes) -> Iterator[Iterator[int]]:
-    """Features of the current execution, file by file. `kinds` maps each count to the lowest bits
-    of its feature, and only 0 to 0."""
+def features(kinds: bytes) -> list[int]:
+    """Features of the current execution. `kinds` maps a count to the lowest bits of its feature."""
     _take_in()
-    for counts in _used:
-        found = bytearray(counts.copy(counts.hits)).translate(kinds)
-        yield map(operator.add, itertools.compress(counts.bases, found), found.replace(b"\0", b""))
+    return [one.number << KIND_BITS | kinds[one.hits] for one in _reached if one.hits]
 
 
 def _take_in() -> None:
     """Give counters to the branches that were reached for the first time."""
-    new = dict.fromkeys(_found)
-    _found.clear()
-    for counts in new:
-        if counts.grow(_start) and counts not in _used:
-            _used.append(counts)
+    while _found:
+        branch = _found.pop()
+        if branch.hits is branch or branch in _reached:  # interrupted, or reached by two threads
+            continue
+        _reached[branch] = None
+        if _start:
+            row = _row_with_room()
+            row.view, row.branches = row.room[: len(row.branches) + 1], [*row.branches, branch]
+
+
+def _row_with_room() -> _Row:
+    """The last row, or a new one: the counters of the largest file that are still free."""
+    last = next(reversed(_rows.values()), None)
+    if last is None or len(last.branches) == len(last.room):
+        file = max((file for file in _files.values() if file[0].number not in _rows), key=len)
+        last = _rows[file[0].number] = _Row(_start + file[0].number, len(file))
+    return last

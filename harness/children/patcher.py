@@ -18,8 +18,8 @@ from typing import Any, Final
 
 from fuzzfarm.harness.children.counts import MORE
 
-COUNTS: Final = "\0counts of branches"
-"""Text that stands in for the counts of the file that the code is of."""
+BRANCH: Final = 0x5A17_B4A2_C4E5 << 64
+"""Number that stands in for the first branch of a file; no code has it of its own."""
 IS_KNOWN: Final = sys.version_info < (3, 15)
 """Whether the instructions of this Python are those that are written here."""
 _ITEM: Final = ("BINARY_SUBSCR", None) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
@@ -102,22 +102,16 @@ def _counting(branches: Iterator[int]) -> type:
 
         def __init__(self, code: types.CodeType) -> None:
             super().__init__(code)
-            self._tables = len(self.consts)
-            self.consts += [MORE, COUNTS]
+            self._more = len(self.consts)
+            self.consts.append(MORE)
 
         def _generate_trace_branch_invocation(self, place: Any) -> list[Any]:
-            """Instructions for `counts.hits[number] = MORE[counts.hits[number]]`."""
-            self.consts.append(next(branches))
-            item = [
-                ("LOAD_CONST", self._tables + 1),
-                ("LOAD_ATTR", self._get_name("hits")),
-                ("LOAD_CONST", len(self.consts) - 1),
-            ]
+            """Instructions for `branch.hits = MORE[branch.hits]`."""
+            self.consts.append(BRANCH + next(branches))
+            branch = ("LOAD_CONST", len(self.consts) - 1)
             steps = [
-                ("LOAD_CONST", self._tables),
-                *(*item, _ITEM),
-                _ITEM,
-                *(*item, ("STORE_SUBSCR", None)),
+                *(("LOAD_CONST", self._more), branch, ("LOAD_ATTR", self._get_name("hits")), _ITEM),
+                *(branch, ("STORE_ATTR", self._names.index("hits"))),
             ]
             return [instrument_bytecode._generate_instruction(*step, place) for step in steps]
 

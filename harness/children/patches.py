@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.children import bytecode, patcher
-from fuzzfarm.harness.children.counts import counts_of
+from fuzzfarm.harness.children.counts import branches_of
 
 _MODULE: Final = "\0the module atheris\0"
 _FIRST: Final = 0x5A17_F02D_CAFE << 64
@@ -93,7 +93,7 @@ def _digest(makers: tuple[str, ...]) -> bytes:
 
 
 def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:
-    """Patched by atheris, with stand-ins."""
+    """Patched by atheris, with stand-ins; its last constant is the number of counting branches."""
     import atheris
 
     module: Any = atheris
@@ -104,14 +104,8 @@ def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:
             patched: types.CodeType = module.patch_code(code, hooks.compares)
     finally:
         module._reserve_counter = reserve
-    counts = f"{patcher.COUNTS}: {next(branches)}"
-
-    def portable(constant: Any) -> Any:
-        if constant is module:
-            return _MODULE
-        return counts if type(constant) is str and constant == patcher.COUNTS else constant
-
-    return _with(patched, portable, "")
+    portable = _with(patched, lambda constant: _MODULE if constant is module else constant, "")
+    return portable.replace(co_consts=(*portable.co_consts, next(branches)))
 
 
 def _settled(code: types.CodeType, path: str) -> types.CodeType:
@@ -121,20 +115,18 @@ def _settled(code: types.CodeType, path: str) -> types.CodeType:
     module: Any = atheris
     reserve, first, beyond = module._reserve_counter, _FIRST, _FIRST + _MOST
     numbers: dict[int, int] = {}
+    size, zero = code.co_consts[-1], patcher.BRANCH
+    branches = branches_of(path, size, reserve) if size else []
 
     def settled(constant: Any) -> Any:
         kind = type(constant)
+        if kind is int and 0 <= constant - zero < size:
+            return branches[constant - zero]
         if kind is int and first <= constant < beyond:
             if constant not in numbers:
                 numbers[constant] = reserve()
             return numbers[constant]
-        if kind is str and constant.startswith("\0"):
-            if constant == _MODULE:
-                return module
-            text, _, size = constant.partition(": ")
-            if text == patcher.COUNTS:
-                return counts_of(path, int(size), reserve)
-        return constant
+        return module if kind is str and constant == _MODULE else constant
 
     return _with(code, settled, path)
 

@@ -112,5 +112,5 @@ def test_a_subject_may_hash_and_store_its_code(told) -> None:
     codes = {told.subject.deep.__code__, told.subject.work.__code__}
     assert len(codes) == 2
     constants = told.subject.deep.__code__.co_consts
-    (own,) = (one for one in constants if type(one) is counts.Counts)
+    own = next(one for one in constants if type(one) is counts.Branch)
     assert pickle.loads(pickle.dumps(own)) is own

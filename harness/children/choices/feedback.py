@@ -83,7 +83,7 @@ class Feedback:
         """Branches, each with how often it was taken: once, twice, three times, a few, or many."""
         called = collections.Counter(self.trail).items()
         found = {branch << KIND_BITS | _KINDS[min(count, 255)] for branch, count in called}
-        return found.union(*counts.features(_KINDS)) if self._is_installed else found
+        return found.union(counts.features(_KINDS)) if self._is_installed else found
 
     def install(self) -> None:
         """Take the place of libFuzzer's hooks in all code that atheris instruments, or hear of its
