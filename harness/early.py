@@ -55,6 +55,7 @@ def variables(python: str) -> dict[str, str]:
     """Environment variables for a child that this interpreter runs: the parent's, made the same for
     every child so that replays agree."""
     found = {**os.environ, "PYTHONHASHSEED": "0", "PYTHONUNBUFFERED": "1"}
+    found["FUZZ_COMMAND_PID"] = str(os.getpid())  # servers that jobs share end with this process
     theirs = found.pop("PYTHONPATH", "").split(os.pathsep)
     if python == sys.executable:
         # The farm's own interpreter finds it where this process did, and then what the user named.

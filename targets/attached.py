@@ -29,6 +29,15 @@ class Attached:
     database: int = 0
     user: str = ""
     password: str = ""
+    schema: str = ""
+    """Name of the database of a SQL server."""
+    primary: str = ""
+    replicas: tuple[str, ...] = ()
+    """Addresses of the servers behind a proxy."""
+    connections: int = 0
+    """Connections that a proxy may have to each server; 0: any number."""
+    sticky_seconds: float = 0.0
+    """Time after a write until a proxy reads from replicas again; 0: it promises none."""
 
     def secret(self) -> str:
         """The password; empty when none is needed. FarmError when the variable is not set."""

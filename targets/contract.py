@@ -29,6 +29,7 @@ from fuzzfarm.targets.kinds import (
     Machine,
     OfBytes,
     Property,
+    Running,
     Suite,
     Tests,
     Wire,
@@ -55,7 +56,12 @@ def problems(found: Found) -> list[str]:
     """
     adapted: dict[str, Any] = {}
     of_subjects = list(_of_subjects(found, adapted))
-    return [*_of_names(found), *of_subjects, *_of_checks(found, adapted), *_of_faults(found)]
+    try:
+        return [*_of_names(found), *of_subjects, *_of_checks(found, adapted), *_of_faults(found)]
+    finally:
+        for made in adapted.values():
+            if isinstance(made, Running):
+                made.close()
 
 
 def _of_names(found: Found) -> Iterator[str]:
@@ -96,8 +102,13 @@ def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
             yield problem
 
 
-def _of_checks(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
+def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
     for name, check in found.target.checks.items():
+        adapted = {
+            subject: adapter
+            for subject, adapter in made.items()
+            if all(map(requirements.is_met, check.requires.get(subject, ())))
+        }
         where = f"{found.name}:{name}"
         if isinstance(check, Tests):
             continue  # a user's tests: nothing of them is here

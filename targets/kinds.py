@@ -86,6 +86,13 @@ class Subject:
     user's consent. Empty: nothing."""
 
 
+class Running:
+    """Base class of what an adapter returns if it keeps sockets or files between executions."""
+
+    def close(self) -> None:
+        """Release them, in a process that goes on: a worker just ends."""
+
+
 OBJECT: Final = "MODULE:APP"
 """Argument of a subject that is made of an object in a module of the user's."""
 CHOICES_BYTES: Final = 1 << 16
@@ -98,6 +105,10 @@ class Terms:
 
     subjects: tuple[str, ...] | None = None
     """Names of the subjects that it applies to; None: all of the target."""
+    requires: Mapping[str, tuple[str, ...]] = dataclasses.field(
+        default_factory=lambda: MappingProxyType({}), hash=False
+    )
+    """Name of a subject → what it requires for this check alone, such as `"program:mariadbd"`."""
     seeds: str = "seeds"
     """Folder of seed inputs, below the target's corpus folder."""
     max_size_bytes: int = CHOICES_BYTES
@@ -261,6 +272,12 @@ def engine_of(check: Check) -> str:
             return "choices.suite"
         case Property() | Machine():
             return "choices"
+
+
+def for_check(subject: Subject, name: str, check: Check) -> Subject:
+    """The subject of this name, with what it requires for a check among its requirements."""
+    more = check.requires.get(name)
+    return dataclasses.replace(subject, requires=(*subject.requires, *more)) if more else subject
 
 
 def inputs_of(check: Check, subject: Subject) -> Inputs:

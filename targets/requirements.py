@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from packaging.requirements import Requirement
 
 PROGRAM = "program:"
+DEBIAN = {"mariadbd": "mariadb-server", "haproxy": "haproxy"}
+"""Program → the package of Debian and Ubuntu that has it."""
 EVERYTHING = "FUZZ_REQUIRE"
 """Environment variable: `all` makes every missing requirement a failure, as in CI."""
 
@@ -33,12 +35,18 @@ def check_requirements(subject: Subject, pinned: bool = False) -> list[str]:
 def is_met(requirement: str) -> bool:
     """Whether a program is on PATH, or a distribution is installed in a fitting version."""
     if requirement.startswith(PROGRAM):
-        return shutil.which(requirement.removeprefix(PROGRAM)) is not None
+        return program(requirement.removeprefix(PROGRAM)) is not None
     wanted = read(requirement)
     if wanted.marker is not None and not wanted.marker.evaluate():
         return True
     version = installed(wanted.name)
     return version is not None and wanted.specifier.contains(version, prereleases=True)
+
+
+def program(name: str) -> str | None:
+    """The path of a program on PATH; Debian keeps servers in a folder that only root has there."""
+    usual = "/usr/bin" in os.get_exec_path()
+    return shutil.which(name) or (shutil.which(name, path="/usr/sbin") if usual else None)
 
 
 def installed(package: str) -> str | None:
@@ -91,6 +99,8 @@ def line_of(subject_name: str, target_name: str, missing: list[str]) -> str:
     quoted = " ".join(f"'{entry}'" for entry in packages)
     remedies = [f"pip install {quoted}"] if packages else []
     remedies += [f"put {' and '.join(programs)} on PATH"] if programs else []
+    if debian := [DEBIAN[name] for name in programs if name in DEBIAN]:
+        remedies[-1] += f" (apt install {' '.join(debian)})"
     return f"subject {subject_name} of {target_name} needs {needs}: {', and '.join(remedies)}"
 
 

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable
 
 from fuzzfarm.targets import attached
 from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Check, Subject, Suite, spelled
+from fuzzfarm.targets.kinds import Check, Subject, Suite, for_check, spelled
 from fuzzfarm.targets.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.registry import Found, Registry
 
@@ -203,7 +203,7 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
             check_name,
             check,
             _spelling(pattern, name),
-            found.target.subject(_spelling(pattern, name)),
+            for_check(found.target.subject(_spelling(pattern, name)), name, check),
             pattern.version,
             named,
         )

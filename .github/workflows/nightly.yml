@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - run: |
           sudo systemctl mask serf # its service would listen at all addresses
-          sudo apt-get install -qq --no-install-recommends redis-server serf
+          sudo apt-get install -qq --no-install-recommends redis-server serf mariadb-server haproxy
       - uses: ./
         with:
           mode: hunt

@@ -67,8 +67,8 @@ class Job:
     @property
     def is_reference(self) -> bool:
         """Whether the subject is one of the farm's own, in which no bug is expected."""
-        subject = self.selected.subject
         found = self.selected.found
+        subject = found.target.subject(self.selected.subject_name)  # without what a check requires
         program = any(text.startswith(PROGRAM) for text in subject.requires)
         others = found.target.on_purpose or subject.package or subject.argument or program
         suite = isinstance(self.selected.check, Suite)  # it may be about somebody's project

@@ -8,7 +8,7 @@ from fuzzfarm.targets.kinds import Fault, Fuzz, Inputs, Subject, Target
 
 GRAMMAR: Final = "fuzzfarm.targets.sql.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.grammar:BRIEF"
-DIGESTS: Final = ("reference",)
+DIGESTS: Final = ("reference", "proxy")
 """Subjects that make digests."""
 DIALECTS: Final = Inputs(
     name="dialects",
@@ -43,6 +43,11 @@ TARGET = Target(
             # Not the lexer: it takes the same branches for every rule, and would hide slopes.
             instrument=("fuzzfarm.targets.sql.reference",),
             requires=("sqlparse>=0.4.4",),
+        ),
+        "proxy": Subject(
+            adapter="fuzzfarm.targets.sql.subjects:proxy",
+            summary="the normalizer of the farm's MySQL proxy: one compiled expression",
+            instrument=("fuzzfarm.targets.mysql_proxy.reference.digests",),
         ),
         "sqlparse": Subject(
             adapter="fuzzfarm.targets.sql.subjects:sqlparse",
@@ -91,7 +96,7 @@ TARGET = Target(
             summary="any text gets an answer or the documented error; no statement an empty one",
             grammar=GRAMMAR,
             subjects=(
-                "reference",
+                *DIGESTS,
                 "sqlparse",
                 "sqlglot-jsonpath",
                 "sqlglot-optimize",
@@ -147,7 +152,7 @@ TARGET = Target(
             check="fuzzfarm.targets.sql.linear:check",
             summary="time grows no faster than a text of which parts are repeated",
             grammar=BRIEF,
-            subjects=("reference", "sqlparse", "sql-metadata"),
+            subjects=(*DIGESTS, "sqlparse", "sql-metadata"),
             max_size_bytes=1024,
             timeout_s=10.0,
             weight=2.5,

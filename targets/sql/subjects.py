@@ -30,6 +30,19 @@ def reference() -> Implementation:
     )
 
 
+def proxy() -> Implementation:
+    """The normalizer of the farm's MySQL proxy."""
+    from fuzzfarm.targets.mysql_proxy.reference import digests
+
+    return Implementation(
+        name="proxy",
+        operations={"digest": lambda text, _choices: digests.digest(text)},
+        digest=digests.digest,
+        folds=True,
+        modules=(digests.__name__,),
+    )
+
+
 def sqlparse() -> Implementation:
     """All that sqlparse documents: lexer, splitter, parser, tree, formatter."""
     from fuzzfarm.targets.sql.sqlparse_operations import operations

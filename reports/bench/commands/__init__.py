@@ -7,7 +7,7 @@ import click
 from fuzzfarm.harness.verbs import Verbs
 
 VERBS = (
-    *("keepgoing", "overhead", "start", "bugs", "choices", "suites"),
+    *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
     *("coverage", "fingerprint", "minimize", "wire"),
 )
 

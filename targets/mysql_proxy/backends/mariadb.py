@@ -1,0 +1,128 @@
+"""A MariaDB primary and a replica that follows it, each with a folder of its own."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import secrets
+import shutil
+import signal
+import subprocess
+from typing import Any, Final
+
+import pymysql
+
+from fuzzfarm.targets.errors import MissingError, one_line
+from fuzzfarm.targets.requirements import program
+from fuzzfarm.targets.world.process import ServerProcess, StartError
+from fuzzfarm.targets.world.stuck import FROZEN, Patience
+
+NAME: Final = "fuzzfarm"
+"""Name of the database, and of the user who may use it; on the replica only to read."""
+ROOM_BYTES: Final = 200 << 20
+"""Free space that both need."""
+FULL_BYTES: Final = 8 << 20
+"""Free space below which the disk counts as full: MariaDB then waits instead of failing."""
+_SMALL: Final = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M", "--debug-no-sync")
+_OPTIONS: Final = (
+    *("--bind-address=127.0.0.1", "--skip-name-resolve", "--socket=socket", "--log-warnings=0"),
+    *("--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"),
+    *("--innodb-file-per-table=0", "--innodb-stats-persistent=0", "--innodb-use-native-aio=0"),
+    *("--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci"),
+    *("--max-allowed-packet=64M", "--max-connections=1000", "--innodb-lock-wait-timeout=10"),
+    *("--max-binlog-size=8M", "--binlog-expire-logs-seconds=30", "--binlog-format=row"),
+    # A worker is paused at any point while others have their turn.
+    *("--connect-timeout=3600", "--net-read-timeout=3600", "--net-write-timeout=3600"),
+)
+_USERS: Final = """SET sql_log_bin = 0;
+DELETE FROM mysql.global_priv WHERE User IN ('root', '');
+FLUSH PRIVILEGES;
+CREATE DATABASE IF NOT EXISTS {0};
+GRANT ALL ON *.* TO keeper@'127.0.0.1' IDENTIFIED BY '{1}';
+GRANT ALL ON {0}.* TO {0}@'127.0.0.1' IDENTIFIED BY '{1}';
+"""
+
+
+class Servers:
+    """Both servers, running, with the ids 1 and 2. MissingError when they do not start."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.password = secrets.token_hex(12)
+        self.processes: list[ServerProcess] = []
+        self._folder = folder
+        if shutil.disk_usage(folder.parent).free < ROOM_BYTES:
+            raise self._full()
+        try:
+            self._install()
+            self._start("primary", "--server-id=1", "--log-bin=log")
+            self._start("replica", "--server-id=2", "--read-only", "--relay-log=relay")
+            primary, replica = (process.port for process in self.processes)
+            source = f"MASTER_HOST='127.0.0.1', MASTER_PORT={primary}, MASTER_USER='keeper'"
+            self._ask(replica, f"CHANGE MASTER TO {source}, MASTER_PASSWORD='{self.password}'")
+            self._ask(replica, "START SLAVE")
+        except (StartError, OSError, pymysql.Error) as error:
+            self.stop()
+            raise MissingError(f"MariaDB does not start: {one_line(error)}") from error
+
+    def trouble(self) -> str:
+        """What has happened to them, as a participle; empty: nothing. MissingError when their disk
+        is full."""
+        if shutil.disk_usage(self._folder).free < FULL_BYTES:
+            raise self._full()
+        for process in self.processes:
+            if Patience(process.pid).look() == FROZEN:
+                return FROZEN
+        try:
+            self._ask(self.processes[0].port, "DO 1")
+            running = self._ask(self.processes[1].port, "SHOW SLAVE STATUS")["Slave_SQL_Running"]
+        except pymysql.Error:
+            return "killed"
+        return "" if running == "Yes" else "out of step"
+
+    def stop(self) -> None:
+        """End them, and remove their folder."""
+        for process in self.processes:
+            if process.ended() is None:
+                os.kill(process.pid, signal.SIGKILL)  # nothing of theirs is worth saving
+            process.stop()
+        shutil.rmtree(self._folder, ignore_errors=True)
+
+    def _full(self) -> MissingError:
+        return MissingError(
+            f"the disk of {self._folder.parents[1]} is full: MariaDB needs {ROOM_BYTES >> 20} MiB; "
+            "make room, or set TMPDIR"
+        )
+
+    def _words(self, name: str, role: str) -> list[str]:
+        root = ["--user=root"] if os.geteuid() == 0 else []
+        folders = [f"--datadir={self._folder / role}", f"--tmpdir={self._folder}"]
+        return [program(name) or name, "--no-defaults", *root, *folders, *_SMALL]
+
+    def _install(self) -> None:
+        self._folder.mkdir()
+        (self._folder / "users.sql").write_text(_USERS.format(NAME, self.password), "ascii")
+        words = [*self._words("mariadb-install-db", "primary"), "--skip-test-db", "--force"]
+        done = subprocess.run(words, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise StartError(done.stderr or done.stdout)
+        shutil.copytree(self._folder / "primary", self._folder / "replica")
+
+    def _start(self, role: str, *more: str) -> None:
+        def answers(port: int) -> bool:
+            with contextlib.suppress(pymysql.Error):
+                return bool(self._ask(port, "SELECT 1"))
+            return False
+
+        words = [*self._words("mariadbd", role), f"--init-file={self._folder}/users.sql"]
+        self.processes.append(
+            ServerProcess(lambda port: [*words, *_OPTIONS, *more, f"--port={port}"], answers)
+        )
+
+    def _ask(self, port: int, statement: str) -> Any:
+        """The first row of the reply, by the names of its columns."""
+        login = {"user": "keeper", "password": self.password, "ssl_disabled": True}
+        with pymysql.connect(host="127.0.0.1", port=port, read_timeout=30, **login) as connection:
+            cursor = connection.cursor(pymysql.cursors.DictCursor)
+            cursor.execute(statement)
+            return cursor.fetchone()

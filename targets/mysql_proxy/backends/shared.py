@@ -1,0 +1,78 @@
+"""The servers of this run, asked from their keeper, which the first one who asks starts."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import socket
+import struct
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.world.process import python_variables
+
+OWNER: Final = "FUZZ_COMMAND_PID"
+"""Environment variable of the farm's children: the id of the process of the command."""
+TRIES: Final = 5
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Backends:
+    """Primary and replica, in this order. `name` is that of user and database."""
+
+    ports: Sequence[int]
+    pids: Sequence[int]
+    name: str
+    password: str = dataclasses.field(repr=False)
+    trouble: str
+    """What happened to the servers before these, such as `killed`."""
+
+
+def backends() -> Backends:
+    """Servers that are well: others than before, if those were not. MissingError."""
+    owner = os.environ.get(OWNER) or str(os.getpid())
+    name = f"\0fuzzfarm-mariadb-{os.getuid()}-{owner}"
+    for _ in range(TRIES):
+        try:
+            with socket.socket(socket.AF_UNIX) as keeper:
+                keeper.connect(name)
+                with keeper.makefile("rb") as said:
+                    answer = json.loads(said.read() if is_ours(keeper) else b"")
+        except (ConnectionError, ValueError):
+            _start(name, owner)
+            continue
+        if isinstance(answer, str):
+            raise MissingError(answer)
+        return Backends(**answer)
+    raise MissingError("the process that keeps MariaDB does not start; 'fuzz doctor' may say why")
+
+
+def is_ours(connection: socket.socket) -> bool:
+    """Whether the peer is a process of this user's: a socket without a file has no rights."""
+    peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
+    return bool(struct.unpack("iII", peer)[1] == os.geteuid())
+
+
+def _start(name: str, owner: str) -> None:
+    with socket.socket(socket.AF_UNIX) as listener:
+        try:
+            listener.bind(name)
+        except OSError:  # another job was quicker
+            time.sleep(0.2)
+            return
+        listener.listen()
+        subprocess.run(
+            [sys.executable, "-P", "-m", str(__package__), str(listener.fileno()), owner],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            env={**os.environ, **python_variables()},
+            pass_fds=[listener.fileno()],
+            start_new_session=True,
+            check=False,
+        )

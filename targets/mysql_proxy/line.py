@@ -1,0 +1,214 @@
+"""A connection that carries MySQL's packets, and the login of a client on it."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import dataclasses
+import socket
+import struct
+from collections.abc import Callable
+from typing import Any, Final, cast
+
+from fuzzfarm.targets.mysql.reference import handshake
+from fuzzfarm.targets.mysql.reference.packets import (
+    HEADER_BYTES,
+    MAX_PAYLOAD,
+    Packet,
+    PacketReader,
+    ProtocolError,
+    write_packets,
+)
+from fuzzfarm.targets.mysql.reference.results import check_error
+
+QUIT, USE, QUERY, PING, CHANGE_USER = b"\x01", b"\x02", b"\x03", b"\x0e", b"\x11"
+PREPARE, EXECUTE, LONG_DATA, CLOSE, RESET_STATEMENT = b"\x16", b"\x17", b"\x18", b"\x19", b"\x1a"
+OPTION, FETCH, RESET = b"\x1b", b"\x1c", b"\x1f"
+"""First bytes of commands."""
+IN_TRANSACTION, AUTOCOMMIT, MORE_RESULTS, CURSOR, NO_ESCAPES = 1, 2, 8, 64, 512
+"""Bits of the status that ends a reply."""
+UTF8: Final = 45
+"""Number of the collation utf8mb4_general_ci."""
+AHEAD_BYTES: Final = 1 << 18
+"""Bytes of whole packets that are taken from the peer before anybody asks for them."""
+LARGEST_BYTES: Final = 64 << 20
+"""Size of the largest payload; a peer that sends more is cut off."""
+HOST: Final = "127.0.0.1"
+Address = tuple[str, int]
+
+
+class Lost(ConnectionError):
+    """The end of a connection, where more was to be read or written."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Login:
+    """Who a client is, and what it begins with."""
+
+    user: str
+    password: str = dataclasses.field(repr=False)
+    database: str
+    collation: int = UTF8
+
+
+class Line(asyncio.Protocol):
+    """One end of a connection. `begun` is called with it once it is open."""
+
+    transport: asyncio.Transport
+    greeting: handshake.Greeting
+    """First words of the server, after `dial`."""
+
+    def __init__(self, begun: Callable[[Line], object] | None = None) -> None:
+        self.sequence = 0
+        """Number of the next packet, in either direction."""
+        self.received_bytes = self.unread_bytes = 0
+        self.is_open = True
+        self._begun = begun
+        self._reader = PacketReader()
+        self._packets: collections.deque[Packet] = collections.deque()
+        self._changed = asyncio.Event()
+        self._is_full = False
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Take the transport."""
+        self.transport = cast(asyncio.Transport, transport)
+        if self._begun is not None:
+            self._begun(self)
+
+    def data_received(self, data: bytes) -> None:
+        """Keep the packets that these bytes complete."""
+        self.received_bytes += len(data)
+        self.unread_bytes += len(data)
+        self._packets += self._reader.feed(data)
+        if self.unread_bytes > LARGEST_BYTES:
+            self.abort()
+        elif self._packets:
+            self._changed.set()
+            if self.unread_bytes > AHEAD_BYTES:
+                self.transport.pause_reading()
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        """Wake whoever waits."""
+        self.is_open = False
+        self._changed.set()
+
+    def pause_writing(self) -> None:
+        """Have `send` wait for the peer."""
+        self._is_full = True
+
+    def resume_writing(self) -> None:
+        """Let `send` go on."""
+        self._is_full = False
+        self._changed.set()
+
+    async def read(self) -> bytes:
+        """The next payload. Lost; ProtocolError when its number is not the next one."""
+        while not self._packets:
+            self.transport.resume_reading()
+            await self._change()
+        packet = self._packets.popleft()
+        parts = len(packet.payload) // MAX_PAYLOAD + 1
+        self.unread_bytes -= len(packet.payload) + parts * HEADER_BYTES
+        self.sequence = (self.sequence + parts) & 0xFF
+        # A server that ends a connection says why whenever it likes.
+        if (packet.sequence + 1) & 0xFF != self.sequence and packet.payload[:1] != b"\xff":
+            raise ProtocolError("packets are out of order")
+        return packet.payload
+
+    def framed(self, payload: bytes) -> bytes:
+        """The next packets, which have this payload."""
+        data, self.sequence = write_packets(payload, self.sequence)
+        return data
+
+    async def send(self, data: bytes) -> None:
+        """Write bytes, and wait while the peer is far behind. Lost."""
+        if self.transport.is_closing():
+            raise Lost
+        self.transport.write(data)
+        while self._is_full:
+            await self._change()
+
+    async def command(self, payload: bytes) -> None:
+        """Begin an exchange."""
+        self.sequence = 0
+        await self.send(self.framed(payload))
+
+    def abort(self) -> None:
+        """End it at once."""
+        self.is_open = False
+        abort(self.transport)
+
+    async def _change(self) -> None:
+        if not self.is_open:
+            raise Lost
+        self._changed.clear()
+        await self._changed.wait()
+
+
+def abort(transport: asyncio.Transport) -> None:
+    """End a connection by a reset: a polite end keeps a port for a minute, and there are few."""
+    if not transport.is_closing():
+        at_once = struct.pack("ii", 1, 0)
+        transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, at_once)
+        transport.abort()
+
+
+async def dial(address: Address, login: Login) -> tuple[Line, bytes]:
+    """A connection that is logged in, and the server's OK. OSError, ServerError, ProtocolError."""
+    _, line = await asyncio.get_running_loop().create_connection(Line, *address)
+    try:
+        first = await line.read()
+        check_error(first)
+        said = line.greeting = handshake.parse_greeting(first)
+        wanted = handshake.WANTED & ~handshake.CONNECT_ATTRIBUTES | handshake.CONNECT_WITH_DB
+        response = handshake.Response(
+            wanted & said.capabilities | 1,
+            LARGEST_BYTES,
+            login.collation,
+            login.user.encode(),
+            handshake.proof(said.plugin, login.password.encode(), said.challenge),
+            login.database.encode(),
+            said.plugin,
+        )
+        await line.send(line.framed(handshake.write_response(response)))
+        return line, await _proven(line, login.password.encode())
+    except BaseException:
+        line.abort()
+        raise
+
+
+async def change_user(line: Line, login: Login) -> bytes:
+    """The server's OK to another login on a connection."""
+    said, password = line.greeting, login.password.encode()
+    proof = handshake.proof(said.plugin, password, said.challenge)
+    who = b"%s\0%c%s%s\0" % (login.user.encode(), len(proof), proof, login.database.encode())
+    await line.command(CHANGE_USER + who + struct.pack("<H", login.collation) + said.plugin + b"\0")
+    return await _proven(line, password)
+
+
+async def _proven(line: Line, password: bytes) -> bytes:
+    """The OK that follows whatever else the server asks."""
+    challenge = line.greeting.challenge
+    while (payload := await line.read())[:1] != b"\0":
+        check_error(payload)
+        if payload == b"\x01\x03":  # caching_sha2_password knows the password
+            continue
+        if payload[0] == 0xFE:
+            plugin, _, challenge = payload[1:].partition(b"\0")
+            answer = handshake.proof(plugin, password, challenge)
+        elif payload == b"\x01\x04":  # it does not: ask for its public key
+            answer = b"\x02"
+        else:
+            answer = _sealed(password, challenge[:20], payload[1:])
+        await line.send(line.framed(answer))
+    return payload
+
+
+def _sealed(password: bytes, challenge: bytes, key: bytes) -> bytes:
+    from pymysql import _auth
+
+    seal: Any = _auth.sha2_rsa_encrypt
+    try:
+        return cast(bytes, seal(password, challenge, key))
+    except (RuntimeError, ValueError) as error:  # the package cryptography is missing; a bad key
+        raise ProtocolError(str(error)) from error

@@ -1,0 +1,193 @@
+"""The subject of the checks: a proxy on its stand, and the event loop in which they meet it."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import os
+from collections.abc import Callable, Coroutine, Iterator
+from typing import Any, Final, TypeVar
+
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.kinds import Running
+from fuzzfarm.targets.mysql.reference.packets import ProtocolError
+from fuzzfarm.targets.mysql.reference.results import ServerError
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.client import Client, give_way
+from fuzzfarm.targets.mysql_proxy.stands import Stand
+from fuzzfarm.targets.mysql_proxy.tables import Tables
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.world.stuck import Undecided
+
+T = TypeVar("T")
+LOOKS: Final = 20
+"""Looks in a second. They are counted instead of time, which goes on while a worker is paused."""
+LONGEST_S: Final = 40
+"""Seconds of silence after which it does not matter what the servers do."""
+_BUSY: Final = (
+    "COUNT(*) - 1 FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Execute')"
+)
+
+
+class Rig(Running):
+    """A proxy, ready for test cases. Nothing starts before the first one: workers are forks."""
+
+    stand: Stand
+    tables: Tables
+
+    def __init__(self, make: Callable[[], Stand]) -> None:
+        self.clients: list[Client] = []
+        """Clients of the proxy in this test case."""
+        self._direct: list[Client] = []
+        self._lasting: list[Client] = []
+        self._make = make
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._pid = 0
+        self._bugs: list[BaseException] = []
+        """Errors that escaped from a proxy within this process."""
+        self._sleepers = 0
+
+    def begin(self, pool: int) -> None:
+        """Begin a test case, with a pool of this size if the proxy can be told so."""
+        if self._loop is None or self._pid != os.getpid():
+            self.stand, self._pid = self._make(), os.getpid()
+            self._loop = asyncio.new_event_loop()
+            self._loop.set_exception_handler(self._escaped)
+            self.run(self._open())
+        self.run(self.stand.begin(pool))
+
+    def end(self) -> None:
+        """End a test case, with all of its connections."""
+        if self._loop is not None:
+            self._loop.run_until_complete(self._end())
+
+    @contextlib.contextmanager
+    def case(self, pool: int) -> Iterator[None]:
+        """The context of a test case. Undecided when something happens to the farm's servers."""
+        self.begin(pool)
+        try:
+            yield
+        finally:
+            self.end()
+
+    def run(self, work: Coroutine[Any, Any, T]) -> T:
+        """The result of some work. Violation when the proxy hangs, ends a connection or breaks the
+        protocol; Undecided or FarmError when a server is to blame."""
+        assert self._loop is not None
+        try:
+            result = self._loop.run_until_complete(self._watched(work))
+            if self._bugs:
+                raise self._bugs[0]
+            return result
+        except BaseException as error:
+            bugs, self._bugs = self._bugs, []
+            self.close()  # any connection may be in the middle of something
+            self.stand.examine()
+            raise (bugs[0] if bugs else _named(error)) from None
+
+    def close(self) -> None:
+        """End all that this process has started."""
+        loop = self._loop
+        if loop is None or self._pid != os.getpid():
+            return
+        self.stand.close()
+        self._direct += self._lasting
+        self._lasting = []
+        self.end()
+        for task in asyncio.all_tasks(loop):
+            task.cancel()
+        loop.run_until_complete(give_way(8))
+        loop.close()
+        self._loop = None
+
+    async def connect(self, collation: int = wire.UTF8, *, direct: bool = False) -> Client:
+        """A new client of the proxy, or of the primary."""
+        place = self.stand.place
+        login = dataclasses.replace(place.login, collation=collation)
+        client = Client(*await wire.dial(place.primary if direct else place.proxy, login))
+        (self._direct if direct else self.clients).append(client)
+        return client
+
+    async def leave(self, *clients: Client) -> None:
+        """Have clients go without a word, and let the proxy notice."""
+        for client in clients:
+            client.line.abort()
+        await self.stand.settle(sum(client.line.is_open for client in self.clients))
+
+    async def wait(self, seconds: float) -> None:
+        """Let so many seconds pass in full, on the proxy's clock."""
+        self._sleepers += 1
+        try:
+            await (asyncio.sleep if self.stand.now_s is None else self.stand.pause)(seconds)
+        finally:
+            self._sleepers -= 1
+
+    async def _open(self) -> None:
+        await self.stand.open()
+        place = self.stand.place
+        for address in (place.primary, *place.replicas):
+            self._lasting.append(Client(*await wire.dial(address, place.login)))
+        self.tables = Tables(self._lasting[0], self._lasting[1:])
+        try:
+            await self.tables.claim()
+        except ServerError as error:
+            raise FarmError(
+                f"the primary says: {error.text}; the farm has to make tables"
+            ) from None
+
+    async def _end(self) -> None:
+        for client in (*self.clients, *self._direct):
+            client.line.abort()
+        self.clients, self._direct = [], []
+        await self.stand.end()
+        await give_way()
+
+    async def _watched(self, work: Coroutine[Any, Any, T]) -> T:
+        task, looks, before = asyncio.create_task(work), 0, 0
+        while not (await asyncio.wait([task], timeout=1 / LOOKS))[0]:
+            moved = sum(one.line.received_bytes for one in (*self.clients, *self._lasting))
+            moved += sum(tap.moved_bytes for tap in self.stand.taps)
+            looks, before = looks + 1 if moved == before and not self._sleepers else 1, moved
+            if looks % (self.stand.patience * LOOKS) == 0:
+                self.stand.examine()
+                if looks >= LONGEST_S * LOOKS or not await self._is_busy():
+                    if (await asyncio.wait([task], timeout=4 / LOOKS))[0]:
+                        break
+                    task.cancel()
+                    raise Violation("mysql_proxy: a client waits, and the servers are idle")
+        return task.result()
+
+    async def _is_busy(self) -> bool:
+        """Whether a server still works for somebody."""
+        place = self.stand.place
+        for address in (place.primary, *place.replicas):
+            self._direct.append(Client(*await wire.dial(address, place.login)))
+            if await self._direct[-1].value(_BUSY) != b"0":
+                return True
+        return False
+
+    def _escaped(self, _loop: object, context: dict[str, Any]) -> None:
+        if "handle" in context:
+            self._bugs.append(context["exception"])
+
+
+def _named(error: BaseException) -> BaseException:
+    """An error of a client as the broken promise that it shows."""
+    match error:
+        case ProtocolError():
+            return Violation(f"mysql_proxy: a malformed reply: {error}")
+        case ServerError():
+            return Violation(f"mysql_proxy: the error {error.code} without a cause", error.text)
+        case ConnectionError():
+            return Violation("mysql_proxy: a client loses its connection", str(error))
+    return error
+
+
+@contextlib.contextmanager
+def remarked() -> Iterator[None]:
+    """A context whose test case shows nothing if it is undecided; the run's summary tells it."""
+    try:
+        yield
+    except Undecided as nothing:
+        nothing.remark()

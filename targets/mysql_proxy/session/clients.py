@@ -1,0 +1,105 @@
+"""The clients of one test case: who comes and goes, and what concerns them all."""
+
+from __future__ import annotations
+
+import collections
+from typing import Final
+
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.client import give_way
+from fuzzfarm.targets.mysql_proxy.rig import Rig
+from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session.twins import Prepared, Twins
+from fuzzfarm.targets.oracles import Violation
+
+COUNT: Final = 3
+"""Number of clients at once, and of connections in a pool: each client may keep one."""
+WAYS: Final = ("without a word", "by QUIT", "within a command", "before its reply")
+"""Ways to leave."""
+COLLATIONS: Final = {"utf8mb4": wire.UTF8, "latin1": 8}
+
+
+class Clients:
+    """Twins by their numbers; each pair connects when it first does something."""
+
+    def __init__(self, rig: Rig) -> None:
+        self._rig = rig
+        self._there: dict[int, Twins] = {}
+        self._writers: set[Twins] = set()
+        self._unclosed: collections.Counter[str] = collections.Counter()
+        """Text → statements that were prepared with it, and not closed."""
+        self._columns = 0
+
+    async def get(self, number: int, names: str = "utf8mb4") -> Twins:
+        """The pair with this number; with a pool of fewer connections, numbers share a pair."""
+        rig, number = self._rig, number % (self._rig.stand.pool or COUNT)
+        if number not in self._there:
+            collation = COLLATIONS[names]
+            sides = await rig.connect(collation), await rig.connect(collation, direct=True)
+            self._there[number] = Twins(rig, number + 1, sides, self._writers)
+        return self._there[number]
+
+    async def leave(self, twins: Twins, way: str) -> None:
+        """End both connections, that to the proxy in one of `WAYS`."""
+        self._there = {number: it for number, it in self._there.items() if it is not twins}
+        client = twins.sides[0]
+        if way == "by QUIT":
+            await client.send(wire.QUIT)
+        elif way == "within a command":
+            await client.line.send(b"\x20\0\0\0" + wire.QUERY + b"SET @a = 9")
+        elif way == "before its reply":
+            await client.send(wire.QUERY + b"SELECT REPEAT('x', 100000)")
+        await give_way(4)
+        await self._rig.leave(*twins.sides)
+
+    async def replace(self, number: int, way: str = WAYS[0], names: str = "utf8mb4") -> Twins:
+        """A new pair with this number, after the one that had it has left."""
+        if there := self._there.get(number % (self._rig.stand.pool or COUNT)):
+            await self.leave(there, way)
+        return await self.get(number, names)
+
+    async def pause(self, seconds: float) -> None:
+        """Let time pass, in which the replicas catch up."""
+        if self._writers:
+            await self._rig.tables.replicate()
+            self._writers.clear()
+        await self._rig.stand.pause(seconds)
+
+    async def widen(self) -> None:
+        """Add a column to the tables, unless a transaction would be waited for."""
+        for twins in self._there.values():
+            await twins.say("DO 0")  # an error tells no status
+            if twins.sides[1].status & 3 != wire.AUTOCOMMIT:
+                return
+        self._columns += 1
+        await self._rig.tables.change(f"ALTER TABLE {{0}} ADD c{self._columns} INT DEFAULT 5")
+
+    async def prepare(self, twins: Twins, text: str) -> Prepared | None:
+        """A new statement of a pair; None when it is refused."""
+        self._unclosed[twins.spelled(text)] += 1
+        return await twins.prepare(text)
+
+    async def close(self, twins: Twins, statement: Prepared) -> None:
+        """Close a statement. Violation when a server keeps one that all clients have closed."""
+        text = twins.spelled(statement.text)
+        self._unclosed[text] -= statement.is_open
+        await twins.close(statement)
+        await give_way()
+        relays = [relay for tap in self._rig.stand.taps for relay in tap.open]
+        if not self._unclosed[text] and any(
+            text.encode() in it.statements.values() for it in relays
+        ):
+            raise Violation("session: a closed statement stays open on a server", statement.text)
+
+    async def look_back(self) -> None:
+        """Have each client look at all that it has, a while later; and then a new one."""
+        await self.pause(3.0)
+        there = [*self._there.values()]
+        for twins in there:
+            await twins.say(said.SETTINGS_SEEN, said.ROWS)
+            for statement in twins.prepared:
+                await twins.execute(statement)
+        for twins in reversed(there):
+            await twins.say(*said.STATE_SEEN)
+            await self.leave(twins, WAYS[0])
+        await (await self.get(0)).say(said.SETTINGS_SEEN, *said.STATE_SEEN, said.ROWS)

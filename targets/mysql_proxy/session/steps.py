@@ -1,0 +1,208 @@
+"""The state machine of the check `session`."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Awaitable, Callable
+from typing import Any, ClassVar, Final
+
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, rule
+
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
+from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session.clients import COLLATIONS, COUNT, WAYS, Clients
+
+CLIENT: Final = st.sampled_from((0, 0, 0, 1, 1, 2))
+NAMES: Final = st.sampled_from(tuple(COLLATIONS))
+PAUSES_S: Final = (3.0, 3.0, 0.6, 1.5, 3.0, 400.0)
+"""Beyond a sticky window, long enough for a ping, within the window, beyond an idle limit."""
+USES: Final = (
+    "execute",
+    "send data",
+    "reset",
+    "take data back",
+    "close",
+    "write and execute",
+    "widen and execute",
+)
+_IN_A_ROW: Final = (
+    *said.SETTINGS,
+    *said.WRITES[:3] * 4,
+    *said.READS,
+    *said.BINDS,
+    "BEGIN",
+    "COMMIT",
+)
+Step = Callable[..., Awaitable[None]]
+
+
+def step(**strategies: st.SearchStrategy[Any]) -> Callable[[Step], Any]:
+    """A decorator that makes a rule of a coroutine."""
+
+    def decorate(work: Step) -> Any:
+        @functools.wraps(work)
+        def run(self: Sessions, **drawn: Any) -> None:
+            self.do(lambda: work(self, **drawn))
+
+        return rule(**strategies)(run)  # type: ignore[call-overload]  # none is called `target`
+
+    return decorate
+
+
+class Sessions(RuleBasedStateMachine):
+    """Up to three clients take turns; at the end each looks at its session, and a new one does."""
+
+    rig: ClassVar[Rig]
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.clients = Clients(self.rig)
+        self._is_over = True
+        with remarked():
+            self.rig.begin(COUNT)
+            self.rig.run(self.rig.tables.renew())
+            self._is_over = False
+
+    def do(self, work: Callable[[], Any]) -> None:
+        """Run a coroutine, unless one before it has failed."""
+        if not self._is_over:
+            self._is_over = True
+            with remarked():
+                self.rig.run(work())
+                self._is_over = False
+
+    def teardown(self) -> None:
+        """Look at what is left."""
+        self.do(self.clients.look_back)
+        self.rig.end()
+
+    async def _say(self, client: int, *texts: str) -> None:
+        await (await self.clients.get(client)).say(*texts)
+
+    @step(client=CLIENT, text=st.sampled_from((*said.READS, *said.LOCKS)))
+    async def read(self, client: int, text: str) -> None:
+        """Read."""
+        await self._say(client, text)
+
+    @step(client=CLIENT)
+    async def look(self, client: int) -> None:
+        """Ask for settings and rows, by reads that bind a client to nothing."""
+        await self._say(client, said.SETTINGS_SEEN, said.ROWS)
+
+    @step(client=CLIENT, text=st.sampled_from(said.WRITES))
+    async def write(self, client: int, text: str) -> None:
+        """Write, and read it at once."""
+        await self._say(client, text, said.ROWS)
+
+    @step(client=CLIENT, text=st.sampled_from(said.CONTROLS))
+    async def control(self, client: int, text: str) -> None:
+        """Begin or end a transaction, or say something that only looks so."""
+        await self._say(client, text)
+
+    @step(
+        client=CLIENT,
+        begin=st.sampled_from(said.BEGINS),
+        pause_s=st.sampled_from((0.0, 3.0)),
+        end=st.sampled_from((*said.COMMITS, "ROLLBACK", "ROLLBACK TO SAVEPOINT s")),
+    )
+    async def transact(self, client: int, begin: str, pause_s: float, end: str) -> None:
+        """Write in a transaction that takes some time, and read behind its end."""
+        await self._say(client, begin, said.WRITES[0], "SAVEPOINT s", said.WRITES[1])
+        await self.clients.pause(pause_s)
+        await self._say(client, end, said.ROWS)
+
+    @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=1, max_size=4))
+    async def set(self, client: int, texts: list[str]) -> None:
+        """Change settings or the schema, or try to."""
+        await self._say(client, *texts)
+
+    @step(client=CLIENT, text=st.sampled_from((*said.BINDS, *said.STATE_SEEN)))
+    async def bind(self, client: int, text: str) -> None:
+        """Use what belongs to one connection: variables, temporary tables, locks."""
+        await self._say(client, text)
+
+    @step(client=CLIENT, texts=st.lists(st.sampled_from(_IN_A_ROW), min_size=2, max_size=3))
+    async def in_one_packet(self, client: int, texts: list[str]) -> None:
+        """Send several statements at once."""
+        await self._say(client, "; ".join(texts))
+
+    @step(client=CLIENT, text=st.sampled_from(said.WARNS), other=CLIENT)
+    async def ask_for_warnings(self, client: int, text: str, other: int) -> None:
+        """Cause a warning, and ask for it after another client has had a turn."""
+        await self._say(client, text)
+        if await self.clients.get(other) is not await self.clients.get(client):
+            await self._say(other, said.ROWS)
+        await self._say(client, "SHOW WARNINGS")
+
+    @step(client=CLIENT, text=st.sampled_from(said.PREPARED), twice=st.booleans())
+    async def prepare(self, client: int, text: str, twice: bool) -> None:
+        """Prepare a statement; of two with one text, close the first."""
+        twins = await self.clients.get(client)
+        first = await self.clients.prepare(twins, text)
+        if twice and first and await self.clients.prepare(twins, text):
+            await self.clients.close(twins, first)
+            await twins.execute(twins.prepared[-1])
+
+    @step(text=st.sampled_from((*said.SETTINGS * 2, *said.BINDS, *said.WRITES)))
+    async def visit(self, text: str) -> None:
+        """Have a new client say one thing and leave, which a proxy may take for harmless. The next
+        one looks at its session on a replica, and on the primary."""
+        await (await self.clients.replace(2)).say(text)
+        twins = await self.clients.replace(2)
+        await twins.say(said.SETTINGS_SEEN, "BEGIN", said.SETTINGS_SEEN, "ROLLBACK")
+
+    @step(
+        client=CLIENT,
+        which=st.integers(0, 3),
+        uses=st.lists(st.sampled_from(USES), min_size=1, max_size=3),
+    )
+    async def use_statement(self, client: int, which: int, uses: list[str]) -> None:
+        """Use one of the prepared statements, also one that is closed; without any, a new one."""
+        twins = await self.clients.get(client)
+        if not twins.prepared and not await self.clients.prepare(twins, said.PREPARED[which]):
+            return
+        statement = twins.prepared[which % len(twins.prepared)]
+        for use in uses:
+            if use.startswith("write"):
+                await twins.say(said.WRITES[1])
+            elif use.startswith("widen"):
+                await self.clients.widen()
+            if use == "close":
+                await self.clients.close(twins, statement)
+            elif use == "take data back":
+                await twins.send_data(statement)
+                await twins.reset(statement)
+            else:
+                way = {"send data": twins.send_data, "reset": twins.reset}.get(use, twins.execute)
+                await way(statement)
+
+    @step(
+        client=CLIENT,
+        name=st.sampled_from(("PING", "INIT_DB", "RESET", "CHANGE_USER")),
+        names=NAMES,
+    )
+    async def command(self, client: int, name: str, names: str) -> None:
+        """Send a command that is no query; `names` is the character set of a login."""
+        twins = await self.clients.get(client, names)
+        if name in ("RESET", "CHANGE_USER"):
+            await twins.begin_anew(None if name == "RESET" else COLLATIONS[names])
+        else:
+            command = wire.PING if name == "PING" else wire.USE + b"information_schema"
+            await twins.command(f"COM_{name}", command)
+
+    @step(client=CLIENT, way=st.sampled_from(WAYS), names=NAMES)
+    async def leave(self, client: int, way: str, names: str) -> None:
+        """Leave; another client comes, with this character set, and has to see defaults."""
+        await (await self.clients.replace(client, way, names)).say(said.SETTINGS_SEEN)
+
+    @step(seconds=st.sampled_from(PAUSES_S))
+    async def pause(self, seconds: float) -> None:
+        """Do nothing."""
+        await self.clients.pause(seconds)
+
+
+def machine(rig: Rig) -> type[Sessions]:
+    """The machine over a proxy."""
+    return type("Sessions", (Sessions,), {"rig": rig})

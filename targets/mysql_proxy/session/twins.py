@@ -1,0 +1,191 @@
+"""A client of the proxy and its twin on a direct connection, who do the same."""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import math
+import re
+import struct
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.targets import landmarks
+from fuzzfarm.targets.mysql.reference.results import ServerError
+from fuzzfarm.targets.mysql.reference.statements import write_execute
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.client import Answer, Client
+from fuzzfarm.targets.mysql_proxy.rig import Rig
+from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session.compare import require_same
+from fuzzfarm.targets.oracles import Violation
+
+_WRITES: Final = re.compile(r"(?:INTO|UPDATE) \{t\} ", re.IGNORECASE)
+_ONLY_READS: Final = frozenset((*said.READS, said.SETTINGS_SEEN))
+_MOVABLE: Final = _ONLY_READS.union(said.WRITES, said.LOCKS, said.CONTROLS, said.SETTINGS)
+_connections: Final = itertools.count()
+
+
+@dataclasses.dataclass(slots=True)
+class Prepared:
+    """A statement of both twins."""
+
+    text: str
+    numbers: tuple[int, ...]
+    has_types: bool = False
+    has_data: bool = False
+    is_open: bool = True
+
+
+class Twins:
+    """The pair that writes row `me`. `writers` has the pairs whose writes a replica may lack."""
+
+    def __init__(
+        self, rig: Rig, me: int, sides: tuple[Client, Client], writers: set[Twins]
+    ) -> None:
+        self.sides = sides
+        """The client of the proxy, and the direct one."""
+        self.prepared: list[Prepared] = []
+        self._rig = rig
+        self._writers = writers
+        self._may_be_bound = False
+        self._is_uncommitted = False
+        self._committed_s = self._acted_s = -math.inf
+        """Times of the last commit of a write, and of the last command that was no read."""
+        schema, number = rig.stand.place.login.database, next(_connections)
+        is_mariadb = b"MariaDB" in sides[1].line.greeting.version
+        self._names = [
+            {
+                "t": f"`{schema}`.{table}",
+                "bare": table,
+                "me": me,
+                "own": f"{table}_{number}",
+                "schema": schema,
+                "isolation": "tx_isolation" if is_mariadb else "transaction_isolation",
+            }
+            for table in (rig.tables.proxied, rig.tables.direct)
+        ]
+        require_same("at the login", sides[0].welcome, sides[1].welcome)
+
+    def spelled(self, text: str, side: int = 0) -> str:
+        """A statement with the names of one side."""
+        return text.format_map(self._names[side])
+
+    async def say(self, *texts: str) -> None:
+        """Have both send statements, each as a query."""
+        for text in texts:
+            self._may_be_bound |= text not in _MOVABLE
+            await self._both(text, [wire.QUERY + self.spelled(text, n).encode() for n in (0, 1)])
+
+    async def command(self, name: str, command: bytes) -> None:
+        """Have both send a command that is no query."""
+        await self._both(name, [command, command])
+
+    async def begin_anew(self, collation: int | None) -> None:
+        """Change the user, to one with this collation; None: reset the connection."""
+        if collation is None:
+            await self.command("COM_RESET_CONNECTION", wire.RESET)
+        else:
+            login = dataclasses.replace(self._rig.stand.place.login, collation=collation)
+            require_same("COM_CHANGE_USER", *[await it.change_user(login) for it in self.sides])
+        self.prepared, self._may_be_bound, self._is_uncommitted = [], False, False
+
+    async def prepare(self, text: str) -> Prepared | None:
+        """A new statement; None when it is refused."""
+        numbers, answers = [], []
+        self._may_be_bound = True
+        for side, client in enumerate(self.sides):
+            try:
+                numbers.append(await client.prepare(self.spelled(text, side)))
+                answers.append(Answer())
+            except ServerError as error:
+                answers.append(Answer(error=error))
+        require_same(f"COM_STMT_PREPARE {text}", *answers)
+        if not numbers:
+            return None
+        # A number may be given again once its statement is closed.
+        self.prepared = [
+            *(it for it in self.prepared if it.is_open),
+            Prepared(text, tuple(numbers)),
+        ]
+        return self.prepared[-1]
+
+    async def execute(self, statement: Prepared) -> None:
+        """Execute it; as drivers do, tell the type of its parameter only once."""
+
+        def command(number: int) -> bytes:
+            if "?" not in statement.text:
+                return write_execute(number, ())
+            types = b"\0" if statement.has_types else b"\1\xfd\0"
+            value = b"" if statement.has_data else b"\x0212"
+            return write_execute(number, ()) + b"\0" + types + value
+
+        await self._of(statement, statement.text, command)
+        statement.has_types, statement.has_data = True, False
+
+    async def reset(self, statement: Prepared) -> None:
+        """Have the statement forget its long data."""
+        await self._of(statement, "COM_STMT_RESET", lambda n: _about(wire.RESET_STATEMENT, n))
+        statement.has_data = False
+
+    async def send_data(self, statement: Prepared) -> None:
+        """Send its parameter ahead, if it has one."""
+        if "?" in statement.text and statement.is_open and not statement.has_data:
+            statement.has_data = True
+            for client, number in zip(self.sides, statement.numbers, strict=True):
+                await client.send(_about(wire.LONG_DATA, number) + b"\0\x0034")
+
+    async def close(self, statement: Prepared) -> None:
+        """Close it; a ping shows that the command, which has no reply, has been read."""
+        statement.is_open = False
+        for client, number in zip(self.sides, statement.numbers, strict=True):
+            await client.send(_about(wire.CLOSE, number))
+        await self.command("COM_PING", wire.PING)
+
+    async def _of(self, statement: Prepared, text: str, command: Callable[[int], bytes]) -> None:
+        await self._both(text, [*map(command, statement.numbers)])
+
+    async def _both(self, text: str, commands: list[bytes]) -> None:
+        # A replica may lag behind the writes of others, never behind a client's own.
+        if ("FROM {t}" in text or "{bare}" in text) and self._writers - {self}:
+            await self._rig.tables.replicate()
+            self._writers.clear()
+        writes = bool(_WRITES.search(text))
+        self._rig.tables.is_changed |= writes
+        proxied, direct = [await it.ask(one) for it, one in zip(self.sides, commands, strict=True)]
+        status = self.sides[1].status
+        landmarks.reach(text[:24], status & 3, direct.error is None)
+        if len(proxied.results) == 1 and proxied.rows and said.SERVER in text:
+            self._require_server(text, proxied.rows[0][0])
+        require_same(text, proxied, direct)
+        now_s = self._rig.stand.now_s or 0.0
+        if text not in _ONLY_READS:
+            self._acted_s = now_s
+            if self._rig.tables.is_changed:  # many statements commit
+                self._writers.add(self)
+        self._is_uncommitted |= writes and direct.error is None
+        if self._is_uncommitted and not status & wire.IN_TRANSACTION:
+            self._is_uncommitted = False
+            if writes or text in said.COMMITS:
+                self._committed_s = now_s
+
+    def _require_server(self, text: str, server_id: bytes | None) -> None:
+        """Violation when the wrong server has answered a read."""
+        stand, status = self._rig.stand, self.sides[1].status
+        if not (server_id or b"").isdigit():
+            return  # the reply to something else, as the comparison will say
+        if not self._rig.tables.is_primary(server_id):
+            if status & wire.IN_TRANSACTION:
+                raise Violation("session: a replica answers within a transaction", text)
+            if text in said.LOCKS:
+                raise Violation("session: a replica answers a read that locks", text)
+            if stand.now_s is not None and stand.now_s - self._committed_s < stand.sticky_s:
+                raise Violation("session: a replica answers right after the client's write", text)
+        elif stand.now_s is not None and stand.now_s - self._acted_s > stand.sticky_s:
+            is_free = not self._may_be_bound and status & 3 == wire.AUTOCOMMIT
+            if is_free and text in _ONLY_READS:
+                raise Violation("session: reads stay on the primary without a reason", text)
+
+
+def _about(kind: bytes, number: int) -> bytes:
+    return kind + struct.pack("<I", number)

@@ -1,0 +1,200 @@
+"""The suite `statistics` and the check `counts`: statements are counted exactly, and quickly."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import math
+import sys
+import time
+from collections.abc import Sequence
+from typing import Final
+
+from hypothesis import strategies as st
+from prometheus_client import CollectorRegistry, generate_latest
+from prometheus_client.parser import text_string_to_metric_families
+
+from fuzzfarm.targets import scenario
+from fuzzfarm.targets.mysql_proxy.reference.digests import digest
+from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.world.threads import at_once
+
+RATE: Final = 100_000
+"""Digests in a CPU second, at least."""
+_SHORT: Final = (
+    "SELECT * FROM users WHERE id = {0}",
+    "SELECT name FROM t WHERE id IN ({0}, 7, 9)",
+    "INSERT INTO log VALUES ({0}, 'seen')",
+    "UPDATE users SET name = 'n{0}' WHERE id = {0}",
+    "DELETE FROM carts WHERE age > {0}",
+)
+_REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VALUES (1), (", "- ")
+
+
+def check(data: bytes, _subject: object) -> str:
+    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    name, scale = scenario.read(data, SCENARIOS)
+    return SCENARIOS[name](scale)
+
+
+def _require(what: str, found: object, expected: object) -> None:
+    if found != expected:
+        raise Violation(f"statistics: wrong {what}", f"{found!s:.200}, expected {expected!s:.200}")
+
+
+def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
+    """The sum of each metric, and the labels of digests, read from Prometheus's text."""
+    registry = CollectorRegistry()
+    registry.register(statistics)
+    sums, labels = collections.defaultdict[str, float](float), set()
+    for family in text_string_to_metric_families(generate_latest(registry).decode()):
+        for sample in family.samples:
+            sums[sample.name] += sample.value
+            if sample.labels.get("status") == "error":
+                sums["errors"] += sample.value
+                labels.add(sample.labels["digest"])
+    return sums, labels
+
+
+def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> int:
+    """Have threads record at once; returns the most entries that any of them saw."""
+    most = [0] * threads
+
+    def work(thread: int) -> None:
+        for turn in range(each):
+            statistics.record(f"SELECT c{turn % patterns} FROM t WHERE id = {thread}", 0.5, rows=2)
+            most[thread] = max(most[thread], len(statistics.entries))
+
+    usual_s = sys.getswitchinterval()
+    sys.setswitchinterval(1e-4)  # or each thread would be done before the next one begins
+    try:
+        at_once(threads, work)
+    finally:
+        sys.setswitchinterval(usual_s)
+    return max(most)
+
+
+def _threads(scale: float) -> str:
+    statistics, rounds = Statistics(), math.ceil(20 * scale)
+    _record(statistics, 100, 50 * rounds, 50)
+    counts = [entry.count for entry in statistics.entries.values()]
+    _require("counts of threads", counts, [100 * rounds] * 50)
+    return f"{sum(counts):,} statements of 100 threads: {len(counts)} digests, {counts[0]:,} each"
+
+
+def _cpu_s(texts: Sequence[str]) -> float:
+    """CPU seconds for the digests of all, the best of five: neighbours only ever slow it."""
+    times = []
+    for _ in range(5):
+        began_s = time.thread_time()
+        collections.deque(map(digest, texts), maxlen=0)
+        times.append(time.thread_time() - began_s)
+    return max(min(times), 1e-6)
+
+
+def _speed(scale: float) -> str:
+    texts = [_SHORT[n % len(_SHORT)].format(n) for n in range(math.ceil(100_000 * scale))]
+    rate = len(texts) / _cpu_s(texts)
+    told = f"{rate:,.0f} a CPU second, of {len(texts):,} statements that all differ"
+    if rate < RATE:
+        raise Violation("statistics: digests are too slow", told)
+    return told
+
+
+def _linear(scale: float) -> str:
+    times = max(int(2000 * scale), 500)
+    ratio, part = max(
+        (_cpu_s([it * times * 16]) / _cpu_s([it * times] * 16), it) for it in _REPEATED
+    )
+    told = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
+    if ratio > 4:
+        raise Violation("statistics: time grows faster than the text", told)
+    return told
+
+
+def _metrics(scale: float) -> str:
+    statistics, each = Statistics(), 100 * math.ceil(10 * scale)
+    _record(statistics, 10, each, 100)
+    sums, _ = _scraped(statistics)
+    counted = sum(entry.count for entry in statistics.entries.values())
+    _require("gauge", (sums["query_active_digests"], len(statistics.entries)), (100, 100))
+    _require("counter", (sums["query_total"], counted), (10 * each, 10 * each))
+    return f"gauge {sums['query_active_digests']:.0f}, counter {counted:,}, as in the entries"
+
+
+def _cap(_scale: float) -> str:
+    statistics = Statistics(max_digests=100)
+    most = _record(statistics, 20, 200, 200)
+    _require("number of entries", most, 100)
+    _require("number of refusals", _scraped(statistics)[0]["query_refused_total"], 2000)
+    return f"at most {most} entries of 200 digests; {statistics.refused:,} of 4,000 refused"
+
+
+SCENARIOS: Final = {
+    "threads": _threads,
+    "speed": _speed,
+    "linear": _linear,
+    "metrics": _metrics,
+    "cap": _cap,
+}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Record:
+    """One statement, which is its own digest."""
+
+    text: str
+    took_s: float
+    ok: bool
+    rows: int
+
+
+Plan = tuple[int, int, list[Record | None]]
+"""Most digests, most labels, and statements; None is a reset."""
+
+
+def strategy() -> st.SearchStrategy[Plan]:
+    """Plans with limits that are soon reached."""
+    texts = st.sampled_from(("SELECT a", "SHOW b", "DO ?", "é" * 40, "é" * 41, 'USE `"\\\n`'))
+    times = st.sampled_from((0.0, 0.25, 1.0, 1.5, 16.0))
+    record = st.builds(Record, texts, times, st.booleans(), st.integers(0, 9))
+    steps = st.lists(record | record.map(lambda it: it if it.rows else None), max_size=20)
+    return st.tuples(st.integers(0, 6), st.integers(0, 6), steps)
+
+
+def counts(plan: Plan, _subject: object) -> None:
+    """Violation when entries or metrics are not the sums of what was recorded."""
+    digests, labels, steps = plan
+    statistics, refused = Statistics(digests, labels), 0
+    kept: dict[str, list[Record]] = {}
+    for one in steps:
+        if one is None:
+            statistics.reset()
+            kept.clear()
+            continue
+        statistics.record(one.text, one.took_s, ok=one.ok, rows=one.rows)
+        if one.text in kept or len(kept) < digests:
+            kept.setdefault(one.text, []).append(one)
+        else:
+            refused += 1
+    top = statistics.top(len(steps))
+    _require("entries", sorted(name for name, _ in top), sorted(kept))
+    _require("order", top, sorted(top, key=lambda item: -item[1].total_s))
+    for name, entry in top:
+        times = [one.took_s for one in kept[name]]
+        _require("sums", (entry.count, entry.errors, entry.rows, entry.total_s), _sums(kept[name]))
+        _require("extremes", (entry.min_s, entry.max_s), (min(times), max(times)))
+    (sums, names), records = _scraped(statistics), [one for one in steps if one]
+    counters = ("query_total", "errors", "query_rows_total", "query_duration_seconds_sum")
+    _require("counter", tuple(sums[name] for name in counters), _sums(records))
+    _require("gauge", sums["query_active_digests"], len(kept))
+    _require("number of refusals", sums["query_refused_total"], refused)
+    _require("number of slow ones", sums["query_slow_total"], sum(it.took_s > 1 for it in records))
+    if len(names) > labels + 1 or any(len(name.encode()) > 64 for name in names):
+        raise Violation("statistics: labels beyond their limits", str(names))
+
+
+def _sums(records: list[Record]) -> tuple[float, ...]:
+    errors, rows = sum(not it.ok for it in records), sum(it.rows for it in records)
+    return len(records), errors, rows, sum(it.took_s for it in records)

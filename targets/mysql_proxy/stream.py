@@ -1,0 +1,147 @@
+"""The check `stream`: however bytes flow and whoever dies, each reply reaches its own client."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import re
+import typing
+from typing import Final
+
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.mysql.reference.packets import MAX_PAYLOAD
+from fuzzfarm.targets.mysql.reference.results import Row
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
+from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
+from fuzzfarm.targets.mysql_proxy.tap import LATE_S, Mishap, Way
+from fuzzfarm.targets.oracles import Violation
+
+POOL: Final = 2
+SMALL: Final = (0, 1, 250, 251, 4000)
+SIZES: Final = (*SMALL * 30, *(65535, 65536, 300_000) * 12, MAX_PAYLOAD - 15, MAX_PAYLOAD + 1)
+"""Bytes of a value. With the last two a row just fills a packet, or begins as an end does."""
+SHAPES: Final = ("one row", "two rows", "two results", "an error", "in a transaction", "long query")
+READERS: Final = ("reads", "reads", "reads slowly", "leaves at once", "leaves within the reply")
+_MARK: Final = re.compile(r"mark-\d\d-\d\d")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Exchange:
+    """One query: what client and server do, and the sizes of the pieces that they send."""
+
+    shape: str
+    size: int
+    client: str
+    server: Way
+    percent: int
+    cuts: list[int]
+
+
+def strategy() -> st.SearchStrategy[list[list[Exchange]]]:
+    """The queries of up to five clients, which all begin at once."""
+    exchange = st.builds(
+        Exchange,
+        shape=st.sampled_from(SHAPES),
+        size=st.sampled_from(SIZES),
+        client=st.sampled_from(READERS),
+        server=st.sampled_from(("answers", *typing.get_args(Way))),
+        percent=st.integers(0, 99),
+        cuts=st.lists(st.integers(1, 40), max_size=3),
+    )
+    return st.lists(st.lists(exchange, min_size=1, max_size=3), min_size=1, max_size=5)
+
+
+def check(plan: list[list[Exchange]], rig: Rig) -> None:
+    """Violation for a reply that is wrong, and for a pool that is not whole afterwards."""
+    with remarked(), rig.case(POOL):
+        rig.run(_play(plan, rig))
+
+
+async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
+    most = int(await rig.tables.primary.value("@@max_allowed_packet") or 0) // 2
+    plan = [[dataclasses.replace(it, size=min(it.size, most)) for it in own] for own in plan]
+    await asyncio.gather(*(_client(rig, number, own) for number, own in enumerate(plan)))
+    await rig.leave(*rig.clients)
+    await _require_whole(rig)
+    stand = rig.stand
+    for tap in stand.taps:
+        if tap.most > stand.pool > 0:
+            raise Violation("stream: more connections than the pool may have", f"{tap.most}")
+        while len(tap.open) > stand.pool:  # the rig says it if this never ends
+            await asyncio.sleep(0.001)
+        for relay in tap.open:  # as a server does with idle ones
+            relay.end()
+    await give_way(4)
+    await _require_whole(rig)
+
+
+async def _require_whole(rig: Rig) -> None:
+    """As many clients as the pool has connections read, and then have a transaction at once."""
+    clients = [await rig.connect() for _ in range(min(rig.stand.pool or POOL, POOL))]
+    for number, client in enumerate(clients):
+        for turn, shape in enumerate(("one row", "in a transaction")):
+            exchange = Exchange(shape, 1, "reads", "answers", 0, [])
+            await _exchange(rig, client, f"mark-9{number}-{turn:02}", exchange)
+    await rig.leave(*clients)
+
+
+async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
+    client = await rig.connect()
+    for turn, exchange in enumerate(exchanges):
+        if not client.line.is_open:
+            client = await rig.connect()
+        if not await _exchange(rig, client, f"mark-{number:02}-{turn:02}", exchange):
+            client.line.abort()
+    client.line.abort()
+
+
+async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> bool:
+    """Send a query and judge its reply; returns whether the connection is of further use."""
+    way = exchange.server if rig.stand.taps else "answers"
+    if way == "says it twice" and exchange.size not in SMALL:
+        way = "answers"  # the surplus would not come in one piece with the reply
+    for tap in rig.stand.taps:
+        tap.mishaps[mark.encode()] = Mishap(way, exchange.cuts, exchange.percent)
+    text, rows = query(exchange.shape, exchange.size, mark)
+    if exchange.shape == "in a transaction":
+        await client.rows("BEGIN")
+    await client.send(wire.QUERY + text.encode(), exchange.cuts)
+    try:
+        if exchange.client == "leaves within the reply":
+            await client.line.read()
+        if exchange.client.startswith("leaves"):
+            await give_way(4)
+            return False
+        if exchange.client == "reads slowly":
+            client.line.transport.pause_reading()
+            await asyncio.sleep(2 * LATE_S)
+        answer = await client.answer()
+    except wire.Lost:
+        if way in ("answers", "is late"):
+            raise
+        return False
+    is_harmed = way in ("dies", "says it twice")
+    _judge(answer, mark, rows, is_harmed=is_harmed)
+    return not is_harmed
+
+
+def query(shape: str, size: int, mark: str) -> tuple[str, tuple[Row, ...]]:
+    """A query with a value of `size` bytes, and its rows; none: it fails, and names its mark."""
+    value = f"'{'x' * size}'" if shape == "long query" else f"REPEAT('x', {size})"
+    one, row = f"SELECT /* {mark} */ {value} AS v, '{mark}' AS m", (b"x" * size, mark.encode())
+    if shape == "an error":
+        return f"SELECT `{mark}`", ()
+    if shape in ("two rows", "two results"):
+        between = " UNION ALL " if shape == "two rows" else "; "
+        return f"{one}{between}SELECT NULL, '{mark}'", (row, (None, mark.encode()))
+    return one, (row,)
+
+
+def _judge(answer: Answer, mark: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
+    told = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
+    if set(_MARK.findall(told)) - {mark}:
+        raise Violation("stream: a client gets the reply to another query", f"{mark}: {told}")
+    if not (is_harmed and answer.error) and (answer.rows != rows or mark not in told):
+        raise Violation("stream: a reply is not what the server sent", f"{mark}: {told}")

@@ -1,0 +1,86 @@
+"""The tables of one worker on the servers, which it reaches without the proxy."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import secrets
+from typing import Final
+
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.mysql.reference.results import ServerError
+from fuzzfarm.targets.mysql_proxy.client import Client
+from fuzzfarm.targets.oracles import Violation
+
+LOCKED: Final = 1205
+"""Code of the error for a lock that was waited for in vain."""
+_MAKE: Final = (
+    "DROP TABLE IF EXISTS {0}; CREATE TABLE {0} "
+    "(id INT PRIMARY KEY AUTO_INCREMENT, v BIGINT NOT NULL DEFAULT 0) ENGINE=InnoDB; "
+    "INSERT INTO {0} (id) VALUES (1), (2), (3)"
+)
+
+
+class Tables:
+    """Two tables that begin alike: one for clients of the proxy, one for their direct twins. A
+    third has a mark that shows how far a replica has come."""
+
+    def __init__(self, primary: Client, replicas: list[Client]) -> None:
+        self.primary = primary
+        self.replicas = replicas
+        self.ids: list[bytes | None] = []
+        """`@@server_id` of the primary and of each replica."""
+        self.proxied = self.direct = self._mark = ""
+        """Names of the tables."""
+        self.is_changed = True
+
+    async def claim(self) -> None:
+        """Take the first names that no other worker has: a run uses the tables of the last one."""
+        self.ids = [await server.value("@@server_id") for server in (self.primary, *self.replicas)]
+        for number in itertools.count():
+            if await self.primary.value(f"GET_LOCK('fuzzfarm_{number}', 0)") == b"1":
+                break
+        self.proxied, self.direct, self._mark = (f"fuzzfarm_{number}_{end}" for end in "pdm")
+        await self.primary.rows("SET lock_wait_timeout = 10; " + _MAKE.format(self._mark))
+
+    async def renew(self) -> None:
+        """Give both tables their first three rows, on all servers."""
+        if self.is_changed:
+            await self.change(_MAKE)
+            self.is_changed = False
+
+    async def change(self, statements: str) -> None:
+        """Run statements in which `{0}` is a table on both. No client may have a transaction."""
+        self.is_changed = True
+        try:
+            await self.primary.rows(";".join(map(statements.format, (self.proxied, self.direct))))
+        except ServerError as error:
+            if error.code != LOCKED:
+                raise
+            raise Violation("mysql_proxy: a transaction is open that no client has") from None
+        await self.replicate()
+
+    async def replicate(self) -> None:
+        """Wait until the replicas have all that was committed."""
+        if not self.replicas:
+            return
+        mark = secrets.randbits(60)
+        await self.primary.rows(f"UPDATE {self._mark} SET v = {mark} WHERE id = 1")
+        for replica in self.replicas:
+            for turn in range(500):
+                with contextlib.suppress(ServerError):  # the table is not there yet
+                    if await replica.rows(f"SELECT 1 FROM {self._mark} WHERE v = {mark}"):
+                        break
+                await asyncio.sleep(turn / 4000)
+            else:
+                raise FarmError("a replica does not follow its primary: see SHOW REPLICA STATUS")
+
+    def is_primary(self, server_id: bytes | None) -> bool:
+        """Whether the server that answered is the primary. FarmError for one that is not known."""
+        if server_id not in self.ids:
+            raise FarmError(
+                f"a server with the id {(server_id or b'').decode()} answers through the proxy: "
+                "add its address to `replicas` in [tool.fuzzfarm.servers.NAME]"
+            )
+        return server_id == self.ids[0]

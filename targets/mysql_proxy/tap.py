@@ -1,0 +1,201 @@
+"""A relay between a proxy and a server, which sees the commands and can spoil the replies."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import dataclasses
+from collections.abc import Coroutine, Sequence
+from typing import Any, Final, Literal, cast
+
+from fuzzfarm.targets.mysql.reference import results
+from fuzzfarm.targets.mysql.reference.packets import PacketReader
+from fuzzfarm.targets.mysql_proxy import line as wire
+from fuzzfarm.targets.mysql_proxy.client import give_way, pieces
+
+LATE_S: Final = 0.005
+SEEN_BYTES: Final = 200
+"""Bytes of a command that are kept and searched."""
+Way = Literal["answers", "is late", "dies", "says it twice"]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Mishap:
+    """What a server does with one reply, which it sends in pieces of the sizes `cuts`."""
+
+    way: Way
+    cuts: Sequence[int]
+    percent: int
+    """Part of the reply that comes before it is late or dies."""
+
+
+class Tap:
+    """All connections to the server at an address, since `begin`."""
+
+    def __init__(self, server: wire.Address) -> None:
+        self.server = server
+        self.relays: list[Relay] = []
+        self.mishaps: dict[bytes, Mishap] = {}
+        """Text in a query → what happens to its reply, once."""
+        self.tasks: set[asyncio.Task[None]] = set()
+        self.most = 0
+        """Largest number of connections that were in use at once."""
+        self.moved_bytes = 0
+
+    @property
+    def open(self) -> list[Relay]:
+        """Connections that have not ended."""
+        return [relay for relay in self.relays if relay.is_open]
+
+    def accept(self) -> Relay:
+        """The tap's end of a new connection of the proxy's."""
+        return Relay(self)
+
+    def seen(self, kind: bytes) -> int:
+        """Number of the commands that began with these bytes."""
+        return sum(one.startswith(kind) for relay in self.relays for one in relay.commands)
+
+    async def clear(self) -> None:
+        """End all connections, and forget them."""
+        for relay in self.open:
+            relay.end()
+        await asyncio.gather(*self.tasks)
+        self.relays, self.mishaps, self.most = [], {}, 0
+
+
+class Relay(asyncio.Protocol):
+    """One connection: the end that the proxy talks to."""
+
+    _near: asyncio.Transport
+
+    def __init__(self, tap: Tap) -> None:
+        self.is_open = True
+        self.commands: collections.deque[bytes] = collections.deque(maxlen=1000)
+        self.statements: dict[bytes, bytes] = {}
+        """Number → text of the prepared statements that the server has."""
+        self.far: asyncio.Transport | None = None
+        self._tap = tap
+        self._packets = PacketReader()
+        self._preparing = b""
+        self._held: _Held | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Connect to the server, which speaks first."""
+        self._near = cast(asyncio.Transport, transport)
+        self._tap.relays.append(self)
+        self._spawn(self._dial())
+
+    def data_received(self, data: bytes) -> None:
+        """Hand on what the proxy says."""
+        self._tap.moved_bytes += len(data)
+        for packet in self._packets.feed(data):
+            if packet.sequence == 0:
+                self._note(packet.payload[:SEEN_BYTES])
+        if self.far is not None and self.is_open:
+            self.far.write(data)
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        """End the other side."""
+        self.end()
+
+    def answered(self, data: bytes) -> None:
+        """Hand on what the server says."""
+        self._tap.moved_bytes += len(data)
+        if self._preparing and data[4:5] == b"\0":
+            self.statements[data[5:9]] = self._preparing
+        self._preparing = b""
+        if self._held is None:
+            self._write(data)
+        elif self._held.is_complete(data):
+            self._spawn(self._spoil(bytes(self._held.data), self._held.mishap))
+            self._held = None
+
+    def end(self) -> None:
+        """End both sides."""
+        self.is_open = False
+        wire.abort(self._near)
+        if self.far is not None:
+            wire.abort(self.far)
+
+    def _note(self, command: bytes) -> None:
+        tap = self._tap
+        self.commands.append(command)
+        if len(self.commands) == 1:
+            tap.most = max(tap.most, sum(bool(relay.commands) for relay in tap.open))
+        match command[:1]:
+            case wire.PREPARE:
+                self._preparing = command[1:]
+            case wire.CLOSE:
+                self.statements.pop(command[1:5], None)
+            case wire.RESET | wire.CHANGE_USER:
+                self.statements.clear()
+            case wire.QUERY:
+                if mark := next((mark for mark in tap.mishaps if mark in command), None):
+                    self._held = _Held(tap.mishaps.pop(mark))
+
+    async def _spoil(self, reply: bytes, mishap: Mishap) -> None:
+        at = len(reply) * mishap.percent // 100
+        for piece in pieces(reply[:at], mishap.cuts):
+            self._write(piece)
+            await give_way()
+        if mishap.way == "dies":
+            self.end()
+        elif mishap.way == "is late":
+            await asyncio.sleep(LATE_S)
+        # With the reply's end: what comes behind the next command, no proxy can tell from a reply.
+        self._write(reply[at:] + (reply if mishap.way == "says it twice" else b""))
+
+    def _write(self, data: bytes) -> None:
+        if not self._near.is_closing():
+            self._near.write(data)
+
+    async def _dial(self) -> None:
+        with contextlib.suppress(OSError):
+            await asyncio.get_running_loop().create_connection(
+                lambda: _Far(self), *self._tap.server
+            )
+        if self.far is None or not self.is_open:
+            self.end()
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(work)
+        self._tap.tasks.add(task)
+        task.add_done_callback(self._tap.tasks.discard)
+
+
+class _Far(asyncio.Protocol):
+    """The end of a relay that the server talks to."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._relay.far = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._relay.answered(data)
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        self._relay.end()
+
+
+class _Held:
+    """A reply that is kept until it is complete."""
+
+    def __init__(self, mishap: Mishap) -> None:
+        self.mishap = mishap
+        self.data = bytearray()
+        self._packets = PacketReader()
+        self._reader = results.read_reply([], binary=False)
+        next(self._reader)
+
+    def is_complete(self, data: bytes) -> bool:
+        """Whether it is, with these further bytes."""
+        self.data += data
+        try:
+            for packet in self._packets.feed(data):
+                self._reader.send(packet.payload)
+        except (StopIteration, results.ServerError):
+            return True
+        return False

@@ -1,0 +1,70 @@
+"""What runs without a server: digests, the classifier, statistics, and the word for what lacks."""
+
+import random
+
+import pytest
+
+from fuzzfarm.targets import faults, requirements
+from fuzzfarm.targets.mysql_proxy import parts, statistics
+from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.selection import select
+
+PIECES = (
+    *(
+        "in",
+        "IN (",
+        "values(",
+        "Values ",
+        "(",
+        ")",
+        ",",
+        ", ",
+        "),(",
+        " ",
+        " ",
+        "\n",
+        "1",
+        "1",
+        ".",
+    ),
+    *("e", "x", "-", "+", "'", "'a'", '"', "`", "\\", "/*", "*/", "--", "$", "$a$", "?", "null"),
+    *("é", "٣", "İn", "_", "/", "=", "\xa0"),
+)
+
+
+def test_digests_are_those_of_target_sql():
+    rng = random.Random(1)
+    for _ in range(10_000):
+        pieces = rng.sample(PIECES, 8)
+        parts.digests("".join(rng.choices(pieces, k=rng.randrange(12))).encode(), None)
+
+
+def test_a_backslash_hides_a_statement_only_where_it_escapes():
+    text = b"SELECT 'a\\'; DROP TABLE t -- '"
+    assert effect_of(text).reads
+    assert effect_of(text, escapes=False).several
+
+
+@pytest.mark.parametrize(
+    ("fault", "check", "given"),
+    [
+        ("first-counts-lost", statistics.check, b"threads 0.05"),
+        ("first-counts-lost", statistics.check, b"metrics 0.1"),
+        ("cap-overshoots", statistics.check, b"cap"),
+        ("cap-overshoots", statistics.counts, (0, 0, [statistics.Record("DO ?", 1.5, False, 2)])),
+        ("first-statement-decides", parts.classify, ("SELECT 1; DROP TABLE t", "pins")),
+    ],
+)
+def test_a_fault_is_seen(fault, check, given):
+    check(given, None)
+    with faults.planted(fault), pytest.raises(Violation):
+        check(given, None)
+
+
+def test_without_mariadb_the_rest_runs(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    jobs, (line,) = requirements.require(select(["mysql_proxy"], discover()), everything=False)
+    assert [job.check_name for job in jobs] == ["packets", "classify", "digests", "counts"]
+    assert line.endswith("(apt install mariadb-server)")
