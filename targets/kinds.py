@@ -55,6 +55,11 @@ class Fault:
     """Checks that must find it; None: any of them."""
 
 
+def faults_of(**checks: Mapping[str, str]) -> dict[str, Fault]:
+    """Faults by name, from the names and summaries of those that each check must find."""
+    return {name: Fault(text, (check,)) for check in checks for name, text in checks[check].items()}
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Subject:
     """How to reach one implementation that checks run against.

@@ -1,7 +1,7 @@
 """Which jobs work now: one for each place, in turns.
 
 A job that begins keeps its place until it is ready, and its turn lasts from then on; one that could
-not be ready before the run ends is not begun.
+not be ready before the run ends is not begun. A suite is never paused: it measures real time.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.harness.runs.seeds import stage_seeds
 from fuzzfarm.harness.runs.turns import Turns
+from fuzzfarm.targets.kinds import Suite
 
 MARGIN = 1.5
 """How much longer the next subject may take to import than the slowest one so far."""
@@ -89,6 +90,8 @@ class Places:
         crowded = len(waiting) > places and not self._options.steady
         for index in self.active():
             running = self.jobs[index]
+            if isinstance(running.job.selected.check, Suite):
+                continue
             surplus = len(self.active()) > places
             over = crowded and self.turns.is_over(index)
             if running.ready and (surplus or over) and running.worker is not None:

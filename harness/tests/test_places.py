@@ -38,3 +38,12 @@ def test_the_reason_decides_before_the_jobs() -> None:
     assert exit_code("interrupted", ["crash-1"], []) == 1
     assert exit_code("interrupted", [], []) == 130
     assert exit_code("budget", [], []) == 3
+
+
+def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
+    """Its thresholds are in real time."""
+    farm = Farm(tmp_path / "home", tmp_path)
+    suites = ("mysql_proxy:statistics", "mysql_proxy:statistics@reference+cap-overshoots")
+    farm.fuzz("run", *suites, "--jobs", "1", "--scale", "0.05")
+    jobs = [event["job"] for event in farm.said("SuiteTestFinished")]
+    assert jobs == [jobs[0]] * 5 + [jobs[-1]] * 5

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import os
-import socket
 import sys
 from collections.abc import Callable
 from typing import Final
@@ -19,7 +18,7 @@ from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
 from fuzzfarm.targets.requirements import program
-from fuzzfarm.targets.world.process import ServerProcess, StartError, python_variables
+from fuzzfarm.targets.world.process import ServerProcess, StartError, listens, python_variables
 from fuzzfarm.targets.world.stuck import Undecided
 
 _HAPROXY: Final = """global
@@ -190,9 +189,3 @@ def served(servers: Backends, *words: str) -> ServerProcess:
     command += ["--user", servers.name, "--schema", servers.name, "--port"]
     variables = {**python_variables(), "MYSQL_PWD": servers.password}
     return ServerProcess(lambda port: [*command, str(port)], listens, variables)
-
-
-def listens(port: int) -> bool:
-    """True when a port of 127.0.0.1 takes a connection; else OSError."""
-    with socket.create_connection((HOST, port)):
-        return True

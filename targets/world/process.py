@@ -54,6 +54,18 @@ def free_port() -> int:
         return port
 
 
+def listens(port: int) -> bool:
+    """True when a port of 127.0.0.1 takes a connection; else OSError."""
+    with socket.create_connection(("127.0.0.1", port)):
+        return True
+
+
+def allow_many_files() -> None:
+    """Let this process have thousands of connections; the usual limit is 1,024."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))
+
+
 def python_variables(path: Sequence[str] = ()) -> dict[str, str]:
     """Environment variables with which a Python program finds what is in these folders, or else
     what this process can import, and the compiled code that is kept for it."""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fault
+from fuzzfarm.targets.kinds import faults_of
 
-_BY_CHECK: Final = {
-    "session": {
+FAULTS: Final = faults_of(
+    session={
         "timestamp-leaks": "the next client has the timestamp that one has set (ProxySQL 2033)",
         "autocommit-unseen": "without autocommit a first read goes to a replica (ProxySQL 1716)",
         "snapshot-torn": "a transaction reads from a replica until it writes (ProxySQL 3614)",
@@ -35,7 +35,7 @@ _BY_CHECK: Final = {
         "types-forgotten": "the types of parameters are told to one connection only",
         "ends-at-first-result": "of several results only the first is handed on",
     },
-    "stream": {
+    stream={
         "ends-at-columns": "a reply is taken to end behind its columns",
         "large-row-ends": "a row of 16 MiB is taken for the end of the rows",
         "surplus-recycled": "a connection on which the server said too much is used again",
@@ -44,12 +44,7 @@ _BY_CHECK: Final = {
         "permit-lost": "the pool shrinks with each connection that is closed",
         "pool-overshoots": "the pool opens one connection more than it may",
     },
-    "classify": {"first-statement-decides": "a read with a write behind it counts as a read"},
-    "counts": {"cap-overshoots": "one digest more than the limit gets an entry"},
-    "statistics": {"first-counts-lost": "threads that meet at a new digest lose counts"},
-}
-FAULTS: Final = {
-    name: Fault(summary, (check,))
-    for check, faults in _BY_CHECK.items()
-    for name, summary in faults.items()
-}
+    classify={"first-statement-decides": "a read with a write behind it counts as a read"},
+    counts={"cap-overshoots": "one digest more than the limit gets an entry"},
+    statistics={"first-counts-lost": "threads that meet at a new digest lose counts"},
+)

@@ -1,0 +1,130 @@
+"""The suite `bench`: times as a client sees them, each beside wasmtime called directly."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import math
+import os
+import statistics
+import time
+from collections.abc import Callable
+from typing import Any, Final
+
+import wasmtime
+
+from fuzzfarm.targets.functions import stress
+from fuzzfarm.targets.functions.embedded import Embedded
+from fuzzfarm.targets.functions.guests import guest
+from fuzzfarm.targets.functions.reference.host import SIGNATURES, Host
+from fuzzfarm.targets.functions.reference.model import SERVICE
+from fuzzfarm.targets.functions.reference.sandbox import Sandbox
+from fuzzfarm.targets.functions.runtime import Runtime
+
+TOGETHER: Final = 110
+
+
+def check(data: bytes, subject: Runtime) -> str:
+    """Figures of a scenario of this suite. Violation when it fails."""
+    return stress.run(SCENARIOS, data, subject)
+
+
+class _Direct:
+    """wasmtime with the settings of the reference, and host functions that do nothing."""
+
+    def __init__(self) -> None:
+        self._engine = Sandbox().engine
+        self._linker = wasmtime.Linker(self._engine)
+        for name, counts in SIGNATURES.items():
+            kind = wasmtime.FuncType(*([wasmtime.ValType.i32() for _ in range(n)] for n in counts))
+            self._linker.define_func("env", name, kind, lambda *_, it=counts[1] or None: it)
+        self.compile = functools.partial(wasmtime.Module, self._engine, guest("hello"))
+
+    def call(self, module: Any) -> None:
+        store = wasmtime.Store(self._engine)
+        store.set_epoch_deadline(1)
+        self._linker.instantiate(store, module).exports(store)["handler"](store)
+        store.close()
+
+
+def _times_ms(rounds: int, *sides: Callable[[], object]) -> list[list[float]]:
+    """Milliseconds of each side in each round; they take turns."""
+    times: list[list[float]] = [[] for _ in sides]
+    for _ in range(max(rounds, 20)):
+        for own, side in zip(times, sides, strict=True):
+            began_s = time.perf_counter()
+            side()
+            own.append(1000 * (time.perf_counter() - began_s))
+    return times
+
+
+def _judged(ours: list[float], direct: list[float], most_ms: float) -> tuple[bool, str]:
+    high, median, least = (
+        statistics.quantiles(ours, n=20)[-1],
+        *map(statistics.median, (ours, direct)),
+    )
+    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times wasmtime's own"
+    return high < most_ms, f"{told} {least:.2f} ms"
+
+
+def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    def start() -> None:
+        unseen = guest("hello") + b"\0\x09\0" + os.urandom(8)
+        runtime.deploy("b", unseen).expect(201, "functions: a valid deployment")
+        stress.greet(runtime, 0, "b")
+
+    direct, delete = _Direct(), functools.partial(runtime.ask, "DELETE", runtime.named("b"))
+    ours, bare, _ = _times_ms(
+        int(100 * scale), start, lambda: direct.call(direct.compile()), delete
+    )
+    return _judged(ours, bare, 100)
+
+
+def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    direct = _Direct()
+    with contextlib.closing(Embedded()) as inner:
+        stress.deployed(inner, "a", "hello")
+        function, database = inner.service.registry.get("a"), inner.service.database
+        times = _times_ms(
+            int(1000 * scale),
+            functools.partial(direct.call, direct.compile()),
+            lambda: inner.sandbox.run(Host(function, {}, SERVICE, database)),
+            lambda: stress.greet(inner, 0),
+            lambda: stress.greet(runtime, 0),
+        )
+    is_kept, told = _judged(times[-1], times[0], 5)
+    _, hosted, recorded, _ = map(statistics.median, times)
+    return is_kept, (
+        f"{told}; the reference takes {hosted:.2f} ms with limits and host functions, "
+        f"{recorded:.2f} ms with token and record, before HTTP"
+    )
+
+
+def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    def work(client: int) -> None:
+        for _ in range(each):
+            stress.greet(runtime, client)
+
+    each = math.ceil(250 * scale)
+    rate = 4 * each / stress.crowd(4, work)
+    return rate > 50, f"{rate:,.0f} calls a second, of 4 clients"
+
+
+def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
+    """Each call ends only when all have begun: a runtime that queues them runs out of time."""
+    runtime.rows("CREATE TABLE {t1} (v INT)")
+    stress.deployed(runtime, "b", "waiter", timeout_s=30, memory_mb=16)
+    until = f"SELECT v FROM {{t1}} LIMIT 1 OFFSET {TOGETHER - 1}"
+    texts = {"first": "INSERT INTO {t1} VALUES (1)", "until": until}
+    body, found = {key: {"sql": runtime.spelled(text)} for key, text in texts.items()}, []
+    stress.crowd(TOGETHER, lambda _: found.append(runtime.invoke("b", body).status))
+    met = found.count(200)
+    return met == TOGETHER, f"{met} of {TOGETHER} calls have waited for one another"
+
+
+SCENARIOS: Final = {
+    "cold": _cold,
+    "overhead": _overhead,
+    "throughput": _throughput,
+    "together": _together,
+}

@@ -1,0 +1,50 @@
+"""The check `deploy`: any bytes are taken just when the validator of target `wasm` takes them."""
+
+from __future__ import annotations
+
+import hashlib
+import zlib
+from typing import Final
+
+from fuzzfarm.targets import landmarks
+from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.wasm.load import verdict
+from fuzzfarm.targets.wasm.module import HEADER
+
+LARGEST_BYTES: Final = 10 << 20
+ENDS: Final = (200, 500, 504, 507)
+"""Statuses of the call of any valid module."""
+
+
+def check(data: bytes, runtime: Runtime) -> None:
+    """Violation for another verdict or hash, and for a call that ends in no documented way."""
+    expected = verdict(data)
+    try:
+        response = runtime.deploy("a", data, config={"timeout_s": 1, "memory_mb": 16})
+        landmarks.reach(response.status, expected if isinstance(expected, str) else "")
+        if isinstance(expected, str) or (expected is None and response.status != 201):
+            response.expect(400, f"deploy: an invalid module ({expected or 'of a proposal'})")
+            runtime.invoke("a").expect(404, "deploy: a call of what was refused")
+            return
+        shown = response.expect(201, "deploy: a valid module")
+        if shown.get("wasm_hash") != hashlib.sha256(data).hexdigest():
+            raise Violation(
+                "deploy: the hash is not that of the bytes", str(shown.get("wasm_hash"))
+            )
+        status, records = runtime.invoke("a").status, len(runtime.records("a"))
+        if status not in ENDS or records != 1:
+            raise Violation(f"deploy: a call ends with {status} and {records} records")
+        if data == HEADER or zlib.crc32(data) % 512 == 0:  # it takes as long as hundreds of others
+            runtime.deploy("b", _padded(data, LARGEST_BYTES + 1)).expect(413, "deploy: above 10 MB")
+            runtime.deploy("b", _padded(data, LARGEST_BYTES)).expect(201, "deploy: exactly 10 MB")
+    finally:
+        for name in "ab":
+            runtime.ask("DELETE", runtime.named(name))
+
+
+def _padded(wasm: bytes, size: int) -> bytes:
+    """A module with a custom section that makes it so many bytes."""
+    room = size - len(wasm) - 6
+    length = bytes(room >> shift & 0x7F | 0x80 for shift in (0, 7, 14, 21)) + b"\0"
+    return wasm + b"\0" + length + bytes(room)

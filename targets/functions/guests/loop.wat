@@ -1,0 +1,2 @@
+;; Never ends.
+(func (export "handler") (loop $again (br $again)))

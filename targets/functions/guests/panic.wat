@@ -1,0 +1,2 @@
+;; Traps at once.
+(func (export "handler") (unreachable))

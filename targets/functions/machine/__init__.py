@@ -1,0 +1,1 @@
+"""The check `machine`: functions are deployed, changed and called, beside a model of them."""

@@ -1,0 +1,62 @@
+"""Requests that a runtime has to refuse, without changing anything."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.functions.guests import guest
+from fuzzfarm.targets.functions.machine.model import Json
+from fuzzfarm.targets.functions.runtime import ROOT, Response, Runtime, encoded
+from fuzzfarm.targets.functions.tokens import SERVICE, token
+
+FIELDS: Final[dict[str, list[Json]]] = {
+    "module": [{"wasm": it} for it in ("", "AGFzbQ==", "not base64!", 7)],
+    "trigger": [
+        {"trigger": it}
+        for it in ("http", {"type": "x"}, {"type": "database", "table": "t", "operation": "SELECT"})
+    ],
+    "schedule": [
+        {"trigger": {"type": "schedule", "cron": it}}
+        for it in ("", "60 * * * *", "* * * * * *", "0 0 30 2 *", "mon * * * *", ", * * * *")
+    ],
+    "limit": [
+        *({"config": {"timeout_s": it}} for it in (0, 301, "5")),
+        *({"config": {"memory_mb": it}} for it in (15, 513)),
+    ],
+    "environment": [{"config": {"environment": it}} for it in (["A"], {"A": 1})],
+}
+KINDS: Final = (*FIELDS, "name", "body", "rights")
+
+
+def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
+    """Violation unless each bad request of a kind is refused, also for the function `there`."""
+    what, new = f"machine: a bad {kind}", runtime.named("extra")
+    good = {"name": new, "wasm": encoded(guest("hello")), "trigger": {"type": "http"}}
+    for fields in FIELDS.get(kind, ()):
+        runtime.ask("POST", "deploy", good | fields).expect(400, what)
+        if there:
+            runtime.ask("PATCH", there, {"enabled": False, **fields}).expect(400, what)
+    if kind == "name":
+        for name in ("", None, f"1{new}", f"{new}A", f"{new}\n", f"{new}/x", new.ljust(65, "x")):
+            runtime.ask("POST", "deploy", good | {"name": name}).expect(400, what)
+    if kind == "body":
+        for body in (b"{", b"[]", b"\xff", b"[" * 100_000):
+            runtime.ask("POST", "deploy", body).expect(400, what)
+    if kind == "rights":
+        _require_rights(runtime, there or new)
+    runtime.ask("GET", new).expect(404, "machine: a function that was refused")
+    runtime.ask("POST", f"{new}/x/y").expect(404, "machine: an unknown endpoint")
+
+
+def _require_rights(runtime: Runtime, name: str) -> None:
+    forged = {"authorization": f"Bearer {token(SERVICE, 'another key' * 3)}"}
+    for method, path in (
+        ("GET", f"{name}/logs"),
+        ("PATCH", name),
+        ("DELETE", name),
+        ("POST", "deploy"),
+    ):
+        runtime.ask(method, path, {}, None).expect(401, "machine: nobody manages functions")
+        runtime.ask(method, path, {}, "alice").expect(403, "machine: a user manages functions")
+        response = Response(*runtime.send(method, ROOT + path, forged, b"{}"))
+        response.expect(401, "machine: a token with another signature")

@@ -1,0 +1,1 @@
+"""The reference runtime: functions in WebAssembly under limits, with rows and secrets guarded."""

@@ -1,0 +1,124 @@
+"""Functions, callers and failures, and what a request may say of a function."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import hashlib
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.scheduler.reference.cron import UTC, Schedule
+from fuzzfarm.targets.scheduler.reference.errors import CronError
+
+MB: Final = 1 << 20
+LARGEST_BYTES: Final = 10 * MB
+OPERATIONS: Final = ("INSERT", "UPDATE", "DELETE")
+Json = dict[str, Any]
+_NAME: Final = re.compile(r"[a-z][a-z0-9_-]{0,63}")
+_TYPES: Final = {"wasm": str, "description": str, "enabled": bool, "trigger": dict, "config": dict}
+_RANGES: Final = {"timeout_s": range(1, 301), "memory_mb": range(16, 513)}
+
+
+class Failure(Exception):
+    """A documented failure, with its HTTP status."""
+
+    def __init__(self, status: int, message: str) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+def require(holds: object, message: str, status: int = 400) -> None:
+    """Failure unless it holds."""
+    if not holds:
+        raise Failure(status, message)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Caller:
+    """Whose rights a call has. `user_id` None without the service role: nobody is logged in."""
+
+    user_id: str | None = None
+    is_service: bool = False
+    depth: int = 0
+    """Number of triggers that have led to this call."""
+
+
+SERVICE: Final = Caller(is_service=True)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Function:
+    """One version of a function. A call keeps the one that it began with."""
+
+    id: str
+    name: str
+    created: float
+    updated: float
+    """Seconds since 1970."""
+    wasm: bytes = b""
+    wasm_hash: str = ""
+    description: str = ""
+    enabled: bool = True
+    trigger: Json = dataclasses.field(default_factory=lambda: {"type": "http"})
+    config: Json = dataclasses.field(
+        default_factory=lambda: {"timeout_s": 10, "memory_mb": 128, "environment": {}}
+    )
+
+    def described(self) -> Json:
+        """All fields but the module."""
+        return {name: value for name, value in dataclasses.asdict(self).items() if name != "wasm"}
+
+
+def checked_name(name: object) -> str:
+    """The name of a new function. Failure."""
+    fits = _NAME.match if faults.on("name-prefix") else _NAME.fullmatch
+    require(isinstance(name, str) and fits(name), f"name: give one like {_NAME.pattern}")
+    return str(name)
+
+
+def changed(function: Function, told: Mapping[str, Any]) -> Function:
+    """The function with the fields of a request; those of `config` one by one. Failure."""
+    for key, value in told.items():
+        require(key in _TYPES, f"{key:.40}: the fields are {', '.join(_TYPES)}")
+        require(isinstance(value, _TYPES[key]), f"{key}: give a {_TYPES[key].__name__}")
+    fields = {**told, "config": {**function.config, **told.get("config", {})}}
+    _check_config(fields["config"])
+    if "trigger" in told:
+        _check_trigger(told["trigger"])
+    if "wasm" in told:
+        try:
+            wasm = fields["wasm"] = base64.b64decode(told["wasm"], validate=True)
+        except ValueError:
+            raise Failure(400, "wasm: give the module in base64") from None
+        require(len(wasm) <= LARGEST_BYTES or faults.on("any-size"), "wasm: above 10 MB", 413)
+        stale = function.wasm_hash if faults.on("stale-hash") else ""
+        fields["wasm_hash"] = stale or hashlib.sha256(wasm).hexdigest()
+    return dataclasses.replace(function, **fields)
+
+
+def _check_config(config: Json) -> None:
+    require(len(config) == 3, "config: the fields are timeout_s, memory_mb, environment")
+    for key, span in _RANGES.items():
+        fits = type(config[key]) is int and config[key] in span
+        require(fits, f"{key}: give a whole number from {span[0]} to {span[-1]}")
+    variables = config["environment"]
+    are_texts = isinstance(variables, dict) and all(type(it) is str for it in variables.values())
+    require(are_texts, "environment: give names with texts")
+
+
+def _check_trigger(trigger: Json) -> None:
+    match trigger:
+        case {"type": "http"}:
+            pass
+        case {"type": "database", "table": str(), "operation": operation}:
+            require(operation in OPERATIONS, f"operation: give {', '.join(OPERATIONS)}")
+        case {"type": "schedule", "cron": str(cron)}:
+            try:
+                Schedule(cron, UTC)
+            except CronError as error:
+                require(faults.on("cron-unchecked"), f"cron: {error}")
+        case _:
+            raise Failure(400, "trigger: give http, database with table and operation, or schedule")

@@ -1,0 +1,100 @@
+"""Row security: a user's statement runs in a copy of the rows that they may see.
+
+No text is parsed or rewritten, so there is no syntax by which a filter could be passed, and not
+even an error can tell of another's row. The price is time by the number of the user's rows.
+"""
+
+from __future__ import annotations
+
+import re
+import sqlite3
+from typing import Any, Final
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.functions.reference.model import Caller, require
+
+OWNER: Final = "owner_id"
+_KEY: Final = re.compile(r"\bINTEGER\s+PRIMARY\s+KEY(\s+AUTOINCREMENT)?", re.IGNORECASE)
+Row = tuple[Any, ...]
+
+
+def quoted(name: str) -> str:
+    """A name as SQL takes it."""
+    return '"' + name.replace('"', '""') + '"'
+
+
+def columns_of(connection: sqlite3.Connection, table: str) -> list[str]:
+    """The names of the columns of a table."""
+    return [row[1] for row in connection.execute(f"PRAGMA table_info({quoted(table)})")]
+
+
+class Copy:
+    """The visible rows of one table, in a database of their own."""
+
+    def __init__(
+        self, real: sqlite3.Connection, scratch: sqlite3.Connection, name: str, caller: Caller
+    ) -> None:
+        self._real, self._scratch, self._user = real, scratch, caller.user_id
+        self._name, self._table = name, quoted(name)
+        self._columns = columns_of(real, name)
+        self._listed = ", ".join(map(quoted, self._columns))
+        told = real.execute("SELECT policy FROM policies WHERE name = ?", (name,)).fetchone()
+        self._policy = told[0] if told else "ownership"
+        self._before: dict[int, Row] = {}
+
+    def fill(self, definition: str) -> None:
+        """Make the table by its CREATE statement, with the rows."""
+        table = self._table
+        if self._policy != "ownership" or faults.on("reads-unfiltered"):
+            self._before = self._rows(self._real)
+        elif OWNER in self._columns:
+            equal = "LIKE" if faults.on("owner-like") else "="
+            self._before = self._rows(self._real, f"WHERE {OWNER} {equal} ?", self._user)
+        definition, is_numbered = _KEY.subn("INTEGER PRIMARY KEY AUTOINCREMENT", definition, 1)
+        self._scratch.execute(definition)
+        if is_numbered:  # a new row must not get the number of one that is hidden
+            (last,) = self._real.execute(f"SELECT max(rowid) FROM {table}").fetchone()
+            self._scratch.execute("INSERT INTO sqlite_sequence VALUES (?, ?)", (self._name, last))
+        self._scratch.executemany(
+            f"INSERT INTO {table} (rowid, {self._listed}) VALUES (?{', ?' * len(self._columns)})",
+            [(number, *row) for number, row in self._before.items()],
+        )
+
+    def require_access(self, *, writes: bool) -> None:
+        """Failure unless the user may read the table, or write it."""
+        if self._policy == "ownership" or (writes and self._policy != "none"):
+            require(self._user is not None or faults.on("anonymous-let-in"), "log in first", 401)
+            require(OWNER in self._columns, f"{self._name} has no column {OWNER}", 403)
+
+    def write_back(self) -> None:
+        """Make the changes of the copy in the real table. Failure for a row of somebody else."""
+        table, after = self._table, self._rows(self._scratch)
+        values = f"({', '.join('?' * len(self._columns))})"
+        # Not what the table says to do at a conflict: that may be to replace a hidden row.
+        way = "REPLACE" if faults.on("replaces-hidden") else "ABORT"
+        for number in sorted(self._before.keys() - after.keys()):
+            self._require_own(self._before[number])
+            self._real.execute(f"DELETE FROM {table} WHERE rowid = ?", (number,))
+        for number, row in after.items():
+            old = self._before.get(number)
+            if old is None:
+                new = self._owned(row)
+                self._require_own(new)
+                self._real.execute(f"INSERT OR {way} INTO {table} VALUES {values}", new)
+            elif old != row:
+                self._require_own(old)
+                self._require_own(old if faults.on("rows-given-away") else row)
+                change = f"UPDATE OR {way} {table} SET ({self._listed}) = {values} WHERE rowid = ?"
+                self._real.execute(change, (*row, number))
+
+    def _rows(self, source: sqlite3.Connection, where: str = "", *values: object) -> dict[int, Row]:
+        asked = f"SELECT rowid, {self._listed} FROM {self._table} {where}"
+        return {row[0]: row[1:] for row in source.execute(asked, values)}
+
+    def _owned(self, row: Row) -> Row:
+        pairs = zip(self._columns, row, strict=True)
+        return tuple(self._user if name == OWNER and it is None else it for name, it in pairs)
+
+    def _require_own(self, row: Row) -> None:
+        is_own = self._policy == "none" or row[self._columns.index(OWNER)] == self._user
+        require(is_own, f"a row of {self._name} belongs to somebody else", 403)

@@ -1,0 +1,155 @@
+"""The runtime as a whole, and its endpoints: a request comes in, a status and a body go out."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import pathlib
+import uuid
+from collections.abc import Mapping
+from typing import Any
+
+import jwt
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.functions.reference import model
+from fuzzfarm.targets.functions.reference.database import Database
+from fuzzfarm.targets.functions.reference.invoker import Invoker, Surroundings
+from fuzzfarm.targets.functions.reference.model import Caller, Failure, Function, Json, require
+from fuzzfarm.targets.functions.reference.registry import Registry
+from fuzzfarm.targets.functions.reference.schedule import Schedules
+from fuzzfarm.targets.functions.reference.triggers import Triggers
+from fuzzfarm.targets.scheduler.reference.disk import Folder
+
+
+class _Jobs(Folder):
+    """The folder of the jobs, as lasting as the databases beside it: nothing waits for the disk."""
+
+    def sync(self, name: str) -> None:
+        pass
+
+    def sync_names(self) -> None:
+        pass
+
+
+class Service:
+    """A runtime with its state in a folder. `key` has signed the tokens of its users."""
+
+    def __init__(self, folder: pathlib.Path, key: str, around: Surroundings) -> None:
+        jobs = _Jobs(folder / "jobs")
+        self._key, self._around = key, around
+        self.registry = Registry(folder / "functions.sqlite")
+        self.triggers = Triggers(around, self.registry, self._call)
+        self.database = Database(folder / "rows.sqlite", self.triggers.committed)
+        self.invoker = Invoker(around, self.registry, self.database)
+        self.schedules = Schedules(jobs, around.clock, self.registry, self.triggers.queue)
+        for function in () if faults.on("restart-forgets-secrets") else self.registry.all():
+            self.invoker.redactor.learn(function.config["environment"])
+
+    def close(self) -> None:
+        """Finish the calls that wait, and close the files."""
+        try:
+            self.triggers.close()
+        finally:
+            self.database.close()
+            self.registry.close()
+
+    def handle(
+        self, method: str, path: str, headers: Mapping[str, str], body: bytes
+    ) -> tuple[int, bytes]:
+        """Status and body of the response. The names of `headers` are in lower case."""
+        try:
+            caller = self.caller(headers)
+            match method, path.partition("?")[0].split("/")[1:]:
+                case "POST", ["functions", "v1", "invoke", name]:
+                    shown = {key: it for key, it in headers.items() if key != "authorization"}
+                    event = {"method": method, "path": path, "headers": shown, "body": _read(body)}
+                    return 200, self._invoke(name, event, caller)
+                case _, ["functions", "v1", *rest]:
+                    status = 401 if caller.user_id is None else 403
+                    require(caller.is_service, "this needs the service role", status)
+                    status, answer = self._manage(method, rest, body)
+                    return status, b"" if answer is None else json.dumps(answer).encode()
+            raise Failure(404, "the endpoints are below /functions/v1/")
+        except Failure as failure:
+            return failure.status, json.dumps({"error": str(failure)}).encode()
+
+    def caller(self, headers: Mapping[str, str]) -> Caller:
+        """Who the token of a request says. Failure for one that is not valid."""
+        if "authorization" not in headers:
+            return Caller()
+        token = headers["authorization"].partition(" ")[2]
+        options: Any = {"verify_signature": not faults.on("tokens-unchecked")}
+        try:
+            claims = jwt.decode(token, self._key, ["HS256"], options)
+        except jwt.InvalidTokenError as error:
+            raise Failure(401, f"token: {error}") from None
+        user = None if faults.on("user-lost") else claims.get("sub")
+        return Caller(user, claims.get("role") == "service_role")
+
+    def _call(self, function: Function, event: Json, caller: Caller) -> bytes:
+        return self.invoker.invoke(function, event, caller)
+
+    def _invoke(self, name: str, request: Json, caller: Caller) -> bytes:
+        function = self.registry.get(name)
+        status = 500 if faults.on("disabled-is-500") else 404
+        require(function.enabled, f"the function {name} is disabled", status)
+        event = {"trigger": "http", "user_id": caller.user_id, "request_id": str(uuid.uuid4())}
+        return self._call(function, event | request, caller)
+
+    def _manage(self, method: str, path: list[str], body: bytes) -> tuple[int, object]:
+        told = _read(body or b"{}")
+        require(isinstance(told, dict), "the body is no JSON object")
+        match method, path:
+            case "POST", ["deploy"]:
+                return 201, self._shown(self._deploy(told))
+            case "GET", [name]:
+                return 200, self._shown(self.registry.get(name))
+            case "GET", [name, "logs"]:
+                return 200, self.registry.records(name)
+            case "PATCH", [name]:
+                return 200, self._shown(self._update(name, told))
+            case "DELETE", [name]:
+                with self.registry.lock:
+                    self.registry.remove(name)
+                    self.schedules.follow()
+                return 204, None
+        raise Failure(404, "there are POST deploy and invoke/NAME, GET NAME/logs, and NAME")
+
+    def _deploy(self, told: Json) -> Function:
+        name, now_s = model.checked_name(told.pop("name", None)), self._around.clock()
+        function = model.changed(Function(str(uuid.uuid4()), name, now_s, now_s), told)
+        self.registry.require_free(name)  # before the dear part
+        if not faults.on("invalid-deployed"):
+            self._around.sandbox.compiled(function.wasm)
+        with self.registry.lock:
+            self.registry.require_free("" if faults.on("names-race") else name)
+            return self._put(function)
+
+    def _update(self, name: str, told: Json) -> Function:
+        self._around.sandbox.compiled(model.changed(self.registry.get(name), told).wasm)
+        with self.registry.lock:
+            old = self.registry.get(name)
+            old.config.update(told.get("config", {}) if faults.on("update-reaches-running") else {})
+            new = model.changed(old, told)
+            return self._put(dataclasses.replace(new, updated=self._around.clock()))
+
+    def _put(self, function: Function) -> Function:
+        self.invoker.redactor.learn(function.config["environment"])
+        self.registry.put(function)
+        self.schedules.follow()
+        return function
+
+    def _shown(self, function: Function) -> Json:
+        fields, own = function.described(), function.config["environment"]
+        clean = {key: self.invoker.redactor.clean(value, own) for key, value in own.items()}
+        fields["config"]["environment"] = own if faults.on("config-unredacted") else clean
+        return fields
+
+
+def _read(body: bytes) -> Any:
+    """The JSON value of a body. Failure."""
+    try:
+        return json.loads(body or b"null")
+    except (ValueError, RecursionError):
+        raise Failure(400, "the body is no JSON") from None

@@ -1,0 +1,71 @@
+"""Calls that nobody waits for: after the commit of a row, and when a schedule is due."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import dataclasses
+import threading
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.functions.reference.database import Change
+from fuzzfarm.targets.functions.reference.invoker import Surroundings
+from fuzzfarm.targets.functions.reference.model import SERVICE, Caller, Failure, Function, Json
+from fuzzfarm.targets.functions.reference.registry import Registry
+
+DEEPEST: Final = 4
+"""Triggers in a row, at most: a function may write the table that triggers it."""
+WAITING: Final = 10_000
+"""Calls that may wait; further ones are dropped, and told."""
+Invoke = Callable[[Function, Json, Caller], object]
+
+
+class Triggers:
+    """A queue of calls, and the threads that make them."""
+
+    def __init__(self, around: Surroundings, registry: Registry, invoke: Invoke) -> None:
+        self._around, self._registry, self._invoke = around, registry, invoke
+        self._threads = concurrent.futures.ThreadPoolExecutor(8)
+        self._calls: set[concurrent.futures.Future[None]] = set()
+        """Calls that have not ended, or have met a bug of the runtime."""
+        self._lock = threading.Lock()
+
+    def committed(self, change: Change, caller: Caller) -> None:
+        """Call whoever waits for this change, with the rights of who made it."""
+        event = {"trigger": "database", "timestamp": self._around.clock()}
+        rights = SERVICE if faults.on("triggers-as-service") else caller
+        deeper = dataclasses.replace(rights, depth=caller.depth + 1)
+        for function in self._registry.triggered(change.table, change.operation):
+            if faults.on("trigger-fails-writer"):
+                self._invoke(function, event | dataclasses.asdict(change), deeper)
+            else:
+                self.queue(function, event | dataclasses.asdict(change), deeper)
+
+    def queue(self, function: Function, event: Json, caller: Caller) -> None:
+        """Have a function called soon."""
+        with self._lock:
+            is_full = len(self._calls) >= (1 if faults.on("queued-dropped") else WAITING)
+            if is_full or caller.depth > DEEPEST:
+                self._around.say(f"{function.name} warn not called: too many triggers")
+                return
+            call = self._threads.submit(self._call, function, event, caller)
+            self._calls.add(call)
+        call.add_done_callback(lambda it: None if it.exception() else self._calls.discard(it))
+
+    def wait(self) -> None:
+        """Wait until no call is left; raises the bug that one has met."""
+        while calls := self._calls.copy():
+            self._calls -= concurrent.futures.wait(calls).done
+            for call in calls:
+                call.result()
+
+    def close(self) -> None:
+        """Make the calls that wait, and end the threads."""
+        with self._threads:
+            self.wait()
+
+    def _call(self, function: Function, event: Json, caller: Caller) -> None:
+        with contextlib.suppress(Failure):  # its record tells it
+            self._invoke(function, event, caller)

@@ -1,0 +1,121 @@
+"""Runtimes that are reached by HTTP: one of the user's, and the reference as a program."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import os
+import pathlib
+import secrets
+import select
+import sys
+import tempfile
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets import attached, faults
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.functions import tokens
+from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.world.process import ServerProcess, listens, python_variables
+
+SILENT_S: Final = 40
+"""Seconds without a response after which a runtime hangs."""
+
+
+class Remote(Runtime):
+    """The runtime at `host:port`. `pid` is the id of its process, if that is known."""
+
+    def __init__(self, address: str, key: str, pid: int | None = None) -> None:
+        super().__init__(key)
+        self._address = address
+        self._pid = pid
+        self._idle: list[http.client.HTTPConnection] = []
+
+    def send(
+        self, method: str, path: str, headers: dict[str, str], body: bytes
+    ) -> tuple[int, bytes]:
+        """Status and body. Violation when none come; FarmError when nobody listens."""
+        connection = self._connection()
+        try:
+            with contextlib.suppress(BrokenPipeError):  # it may refuse a body without reading it
+                connection.request(method, path, body, headers)
+            # Second by second: the time in which this worker is paused counts as one.
+            if not any(_is_readable(connection, 1000) for _ in range(SILENT_S)):
+                raise TimeoutError
+            response = connection.getresponse()
+            found = response.status, response.read()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            what = "hangs" if isinstance(error, TimeoutError) else "ends a connection unanswered"
+            raise Violation(f"functions: the runtime {what}", f"{method} {path}") from None
+        self._idle.append(connection)
+        return found
+
+    def clear(self) -> None:
+        """Remove what this process has made; of a runtime that is gone, the next request tells."""
+        with contextlib.suppress(FarmError):
+            super().clear()
+
+    def memory_bytes(self) -> int | None:
+        """Resident memory of its process; None: unknown."""
+        if self._pid is None:
+            return None
+        pages = pathlib.Path(f"/proc/{self._pid}/statm").read_bytes().split()[1]
+        return int(pages) * os.sysconf("SC_PAGE_SIZE")
+
+    def close(self) -> None:
+        """Close the connections."""
+        while self._idle:
+            self._idle.pop().close()
+
+    def _connection(self) -> http.client.HTTPConnection:
+        with contextlib.suppress(IndexError):
+            while (found := self._idle.pop()).sock is None or _is_readable(found, 0):
+                found.close()
+            return found
+        found = http.client.HTTPConnection(self._address, timeout=10 * SILENT_S)
+        try:
+            found.connect()
+        except OSError as error:
+            raise FarmError(f"no runtime answers at {self._address}: {error}; start it") from None
+        return found
+
+
+def _is_readable(connection: http.client.HTTPConnection, milliseconds: int) -> bool:
+    poll = select.poll()
+    poll.register(connection.sock, select.POLLIN)
+    return bool(poll.poll(milliseconds))
+
+
+def at_address(address: str) -> Remote:
+    """The runtime of the user's at `host:port`. FarmError unless it takes the farm's tokens."""
+    entry = attached.at(address, "functions")
+    key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
+    where = (
+        f'${tokens.KEY}, or in the variable that password = "…" of [{attached.TABLE}.NAME] names'
+    )
+    if not key:
+        raise FarmError(f"the runtime at {address} needs tokens: put its key in {where}")
+    with contextlib.closing(Remote(address, key)) as runtime:
+        status = runtime.ask("GET", runtime.named("a")).status
+    if status in (401, 403):
+        raise FarmError(f"the runtime at {address} refuses the farm's token: its key is in {where}")
+    return runtime
+
+
+@contextlib.contextmanager
+def program(*words: str) -> Iterator[Remote]:
+    """The context of the reference as a process, with these arguments and the planted fault."""
+    key = secrets.token_hex(16)
+    variables = {**python_variables(), tokens.KEY: key, "MALLOC_ARENA_MAX": "4"}
+    with tempfile.TemporaryDirectory(prefix="fuzzfarm-runtime-") as folder:
+        command = [sys.executable, "-P", "-m", f"{__package__}.server", "--folder", folder, *words]
+        command += ["--fault", faults.name(), "--port"]
+        process = ServerProcess(lambda port: [*command, str(port)], listens, variables)
+        try:
+            with contextlib.closing(Remote(f"127.0.0.1:{process.port}", key, process.pid)) as made:
+                yield made
+        finally:
+            process.stop()

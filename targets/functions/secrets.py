@@ -1,0 +1,142 @@
+"""The check `secrets`: whatever a guest says of a secret, the runtime keeps and shows a mark."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import json
+import random
+import string
+import urllib.parse
+from collections.abc import Callable, Iterator
+from typing import Any, Final
+
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.functions.guests import guest
+from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.oracles import Violation
+
+MARK: Final = "***REDACTED***"
+PIECE: Final = 8
+"""Characters of a secret in a row that count as a leak."""
+KEYS: Final = ("API_KEY", "SECRET", "PASSWORD", "TOKEN", "DB_PASSWORD", "stripe_secret_key")
+ALPHABETS: Final = (string.ascii_letters, "aZ9 /+&=%?~>-_", 'qX7"\\\n\t$.*(', "kW3äß€İ😀ñ中")
+FORMS: Final[dict[str, Callable[[str], str]]] = {
+    "plain": str,
+    "base64": lambda text: base64.b64encode(text.encode()).decode(),
+    "base64 for URLs": lambda text: base64.urlsafe_b64encode(text.encode()).decode(),
+    "hex": lambda text: text.encode().hex(),
+    "HEX": lambda text: text.encode().hex().upper(),
+    "URL": urllib.parse.quote,
+    "form": urllib.parse.quote_plus,
+    "JSON": lambda text: json.dumps(text)[1:-1],
+    "JSON with UTF-8": lambda text: json.dumps(text, ensure_ascii=False)[1:-1],
+}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Plan:
+    """A guest writes a secret in a form: from its character `start` on and behind `before`."""
+
+    key: str
+    secret: str
+    form: str
+    start: int
+    before: str
+    way: str
+    """Where it writes: `log`, `panic`, `query`, or `long log`, which is cut somewhere."""
+    history: str
+    """How the runtime got the secret: `deployed`, `updated`, or before it was `restarted`."""
+
+
+def _secret(alphabet: str, size: int, seed: int) -> str:
+    """A secret that no ordinary text has a piece of, as one that Hypothesis shrinks would."""
+    return "".join(random.Random(seed).choices(alphabet, k=size))
+
+
+def strategy() -> st.SearchStrategy[Plan]:
+    """Plans of all kinds."""
+    return st.builds(
+        Plan,
+        key=st.sampled_from(KEYS),
+        secret=st.builds(
+            _secret, st.sampled_from(ALPHABETS), st.integers(6, 48), st.integers(0, 99)
+        ),
+        form=st.sampled_from(tuple(FORMS)),
+        start=st.integers(0, 20),
+        before=st.sampled_from(("", ":", "u:", "Bearer:")),
+        way=st.sampled_from(("log", "panic", "query", "long log")),
+        history=st.sampled_from(("deployed", "updated", "restarted")),
+    )
+
+
+def check(plan: Plan, runtime: Runtime) -> None:
+    """Violation when a record, an error, a description or the output has any of the secret."""
+    start = min(plan.start, max(len(plan.secret) - PIECE, 0))
+    piece = plan.secret[start : start + PIECE + plan.start % 3] if start else plan.secret
+    said = FORMS[plan.form](plan.before + piece)
+    bodies: dict[str, dict[str, Any]] = {
+        "log": {"log": f"<{said}> <{said}>"},
+        "long log": {"log": f"<{said}>" * (20_000 // len(said.encode()))},
+        "panic": {"panic": f"<{said}>"},
+        "query": {"query": {"sql": f"SELECT * FROM `<{said}>`"}},
+    }
+    with runtime.case():
+        seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)
+    leaks = {*_pieces(plan.secret, "plain"), *_pieces(plan.secret, plan.form)}
+    for place, value in seen.items():
+        text = "\0".join(_texts(value))
+        if leak := min((it for it in leaks if it in text), default=None):
+            form = "plain" if leak in plan.secret else plan.form
+            raise Violation(f"secrets: {place} has a secret ({form})", repr(leak))
+    first, plain, foreign = ([line["message"] for line in it["logs"]] for it in seen["a record"])
+    if first[:1] != [f"[Function] {MARK}"] or not all(MARK in line for line in first):
+        raise Violation("secrets: no mark stands for a secret", f"{first!r:.200}")
+    if plain != ["[Function] northern-europe"]:
+        raise Violation("secrets: a variable that is no secret is changed", repr(plain))
+    if "/" in "".join(foreign):
+        raise Violation("secrets: a guest reads the variables of the process", "PATH")
+
+
+def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
+    """All that the runtime says, by its place."""
+    variables = {plan.key: plan.secret, "URL": f"db://<{plan.secret}>", "REGION": "northern-europe"}
+    config, name, what = {"environment": variables}, runtime.named("a"), "secrets: a valid request"
+    first = {"environment": {plan.key: "an-earlier-one"}} if plan.history == "updated" else config
+    described = [runtime.deploy("a", guest("secrets"), config=first).expect(201, what)]
+    if plan.history == "updated":
+        described.append(runtime.ask("PATCH", name, {"config": config}).expect(200, what))
+    runtime.elapse(0, down=plan.history == "restarted")
+    error = runtime.invoke("a", body, "alice").expect(200 if "log" in body else 500, what)
+    for key in ("REGION", "PATH"):
+        runtime.invoke("a", {"key": key}).expect(200, what)
+    records = runtime.records("a")
+    if len(records) != 3:
+        raise Violation("secrets: calls and records differ", f"{len(records)} of 3")
+    return {
+        "a record": records,
+        "an error": error,
+        "a description": [*described, runtime.ask("GET", name).expect(200, what)],
+        "the output": runtime.output(),
+    }
+
+
+def _pieces(secret: str, form: str) -> Iterator[str]:
+    """What shows `PIECE` characters of a secret in a form, whatever stands beside them."""
+    for at in range(max(len(secret) - PIECE, 0) + 1):
+        piece = secret[at : at + PIECE]
+        if form.startswith("base64"):
+            for shift in range(3):
+                whole = FORMS[form]("." * shift + piece).rstrip("=")
+                yield whole[shift and shift + 1 : -1]
+        else:
+            yield FORMS[form](piece)
+
+
+def _texts(value: object) -> Iterator[str]:
+    if isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from _texts(part)
+    elif isinstance(value, str):
+        yield value

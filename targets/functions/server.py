@@ -1,0 +1,127 @@
+"""The reference runtime as a program on loopback: `python -m fuzzfarm.targets.functions.server`."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import http.server
+import json
+import pathlib
+import re
+import signal
+import sqlite3
+import tempfile
+import threading
+import time
+from typing import Final
+
+from prometheus_client import generate_latest
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.functions import tokens
+from fuzzfarm.targets.functions.reference.faults import FAULTS
+from fuzzfarm.targets.functions.reference.invoker import Surroundings
+from fuzzfarm.targets.functions.reference.model import LARGEST_BYTES
+from fuzzfarm.targets.functions.reference.sandbox import STACK_BYTES, TICK_S, Sandbox
+from fuzzfarm.targets.functions.reference.service import Service
+from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
+from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
+from fuzzfarm.targets.world.process import allow_many_files
+
+_FORWARD: Final = re.compile(r"/clock/([0-9]{1,8})")
+
+
+class _Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 4096
+    service: Service
+    clock: VirtualClock | None
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: _Server
+
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):  # a client may leave at any time
+            super().handle()
+
+    def _answer(self) -> None:
+        status, body = self._response()
+        kind = "text/plain" if self.path == "/metrics" else "application/json"
+        size = "" if status == 204 else f"Content-Length: {len(body)}\r\n"
+        head = (
+            f"HTTP/1.1 {status} {self.responses[status][0]}\r\nContent-Type: {kind}\r\n{size}\r\n"
+        )
+        self.wfile.write(head.encode() + body)
+
+    do_GET = do_POST = do_PATCH = do_DELETE = _answer
+
+    def _response(self) -> tuple[int, bytes]:
+        service, clock = self.server.service, self.server.clock
+        headers = {name.lower(): value for name, value in self.headers.items()}
+        size = headers.get("content-length", "0")
+        is_told = re.fullmatch("[0-9]{1,18}", size) and "transfer-encoding" not in headers
+        if not is_told or int(size) > 2 * LARGEST_BYTES:
+            self.close_connection = True
+            return 413 if is_told else 411, b'{"error": "give a Content-Length of at most 20 MB"}'
+        body = self.rfile.read(int(size))
+        if self.path == "/metrics":
+            return 200, generate_latest(service.invoker.metrics)
+        if clock and self.command == "POST" and (forward := _FORWARD.fullmatch(self.path)):
+            clock.move(int(forward[1]))
+            service.schedules.tick()
+            service.triggers.wait()
+            return 200, json.dumps({"now": clock()}).encode()
+        return service.handle(self.command, self.path, headers, body)
+
+
+def _say(line: str) -> None:
+    """Print a line of a guest's, which can neither forge another one nor steer a terminal."""
+    print("".join(it if it.isprintable() else "\ufffd" for it in line) + "\n", end="", flush=True)
+
+
+def _count_epochs(sandbox: Sandbox) -> None:
+    while True:
+        time.sleep(TICK_S)
+        sandbox.tick()
+
+
+def _serve(given: argparse.Namespace, folder: pathlib.Path, key: str) -> None:
+    sandbox = Sandbox()
+    with _Server(("127.0.0.1", given.port), _Handler) as server:
+        server.clock = VirtualClock(int(time.time())) if given.virtual_clock else None
+        server.service = Service(
+            folder, key, Surroundings(sandbox, server.clock or time.time, _say)
+        )
+        threading.Thread(target=_count_epochs, args=(sandbox,), daemon=True).start()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        _say(f"serving http://127.0.0.1:{server.server_port}/functions/v1/")
+        with contextlib.suppress(KeyboardInterrupt):
+            while True:
+                server.service.schedules.tick()
+                time.sleep(1)
+
+
+def main() -> None:
+    """Serve until the process is ended."""
+    parser = argparse.ArgumentParser(description=f"Runs functions. ${tokens.KEY} signs its tokens.")
+    parser.add_argument("--port", type=int, default=8000)
+    parser.add_argument("--folder", help="where all is kept (default: one that goes at the end)")
+    parser.add_argument("--virtual-clock", action="store_true", help="moved by POST /clock/SECONDS")
+    parser.add_argument("--fault", choices=("", *FAULTS), metavar="NAME", help="a bug to plant")
+    given, key = parser.parse_args(), tokens.key_of(parser)
+    faults.plant(given.fault or "")
+    allow_many_files()
+    threading.stack_size(2 * STACK_BYTES)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        with contextlib.ExitStack() as stack:
+            folder = given.folder or stack.enter_context(tempfile.TemporaryDirectory())
+            _serve(given, pathlib.Path(folder), key)
+    except (OSError, OverflowError, sqlite3.Error, SchedulerError) as error:
+        parser.exit(2, f"cannot serve on port {given.port}: {error}\n")
+
+
+if __name__ == "__main__":
+    main()

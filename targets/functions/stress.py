@@ -1,0 +1,103 @@
+"""The suite `stress`: a thousand calls at once, no leak, and limits that hold in real time."""
+
+from __future__ import annotations
+
+import collections
+import math
+import threading
+import time
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from fuzzfarm.targets import scenario
+from fuzzfarm.targets.functions.guests import guest
+from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.world.process import allow_many_files
+from fuzzfarm.targets.world.threads import at_once
+
+Scenario = Callable[[Runtime, float], tuple[bool, str]]
+"""Function from a runtime and a scale to whether the threshold was kept, and the figures."""
+
+
+def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str:
+    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    name, scale = scenario.read(data, scenarios, largest=3.0)
+    with subject.served() as runtime, runtime.case():
+        deployed(runtime, "a", "hello")
+        is_kept, told = scenarios[name](runtime, scale)
+    if not is_kept:
+        raise Violation(f"functions: {name} misses its threshold", told)
+    return told
+
+
+def check(data: bytes, subject: Runtime) -> str:
+    """Figures of a scenario of this suite. Violation when it fails."""
+    return run(SCENARIOS, data, subject)
+
+
+def deployed(runtime: Runtime, name: str, code: str, **config: int) -> None:
+    """Deploy a sample."""
+    runtime.deploy(name, guest(code), config=config).expect(201, "functions: a valid deployment")
+
+
+def greet(runtime: Runtime, number: int, name: str = "a") -> None:
+    """Call the sample `hello`. Violation unless it greets this very caller."""
+    said = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
+    if said != {"message": f"Hello, {number}!"}:
+        raise Violation("functions: a caller gets another response", f"{number}: {said}")
+
+
+def crowd(count: int, work: Callable[[int], None]) -> float:
+    """Seconds in which so many clients, who begin together, are done."""
+    allow_many_files()
+    usual, began_s = threading.stack_size(1 << 19), time.monotonic()
+    try:
+        at_once(count, work)
+    finally:
+        threading.stack_size(usual)
+    return time.monotonic() - began_s
+
+
+def _concurrent(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    count = math.ceil(1000 * scale)
+    took_s = crowd(count, lambda number: greet(runtime, number))
+    recorded = collections.Counter(record["status"] for record in runtime.records("a"))
+    told = f"{count:,} calls at once succeed in {took_s:.1f} s, with {recorded.total():,} records"
+    return recorded == {"success": count}, told
+
+
+def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    before, count = runtime.memory_bytes(), math.ceil(1000 * scale)
+    if before is None:
+        return True, "left out: the memory of this runtime cannot be seen"
+    for number in range(count):
+        greet(runtime, number)
+    grown_mb = ((runtime.memory_bytes() or 0) - before) / (1 << 20)
+    return grown_mb < 10, f"{grown_mb:.1f} MB more than {before >> 20} MB after {count:,} calls"
+
+
+def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
+    deployed(runtime, "b", "loop", timeout_s=2)
+    began_s = time.monotonic()
+    status = runtime.invoke("b").status
+    took_s = time.monotonic() - began_s
+    greet(runtime, 0)
+    recorded = [record["status"] for record in runtime.records("b")]
+    is_kept = status == 504 and 2 <= took_s < 3 and recorded == ["timeout"]
+    return is_kept, f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
+
+
+def _memory(runtime: Runtime, _scale: float) -> tuple[bool, str]:
+    deployed(runtime, "b", "allocator", memory_mb=64)
+    found = {mb: runtime.invoke("b", {"mb": mb}).status for mb in (128, 65, 64)}
+    told = ", ".join(f"{status} for {mb} MB" for mb, status in found.items())
+    return [*found.values()] == [507, 507, 200], told
+
+
+SCENARIOS: Final = {
+    "concurrent": _concurrent,
+    "leak": _leak,
+    "timeout": _timeout,
+    "memory": _memory,
+}

@@ -1,0 +1,78 @@
+"""A few steps of a check show each planted bug, and pass without it."""
+
+import pytest
+
+from fuzzfarm.targets import faults
+from fuzzfarm.targets.functions import TARGET, deploy, rows, secrets
+from fuzzfarm.targets.functions.machine.steps import machine
+from fuzzfarm.targets.oracles import Violation
+
+
+def steps(code, trigger, *rules):
+    def play(runtime):
+        with runtime.case():
+            state = machine(runtime)()
+            for name, *drawn in (("begin", code, trigger), *rules):
+                getattr(state, name)(*drawn)
+                state.is_as_expected()
+
+    return play
+
+
+def asks(user, text):
+    return lambda runtime: rows.check((user, [text]), runtime)
+
+
+def says(form="plain", start=0, before="", way="log", history="deployed"):
+    plan = secrets.Plan("TOKEN", "qW3rT7zU1oP9aS5dF2gH8jK4", form, start, before, way, history)
+    return lambda runtime: secrets.check(plan, runtime)
+
+
+CALL = "invoke", "a", ["alice"], 1
+WRITE = "change_rows", "alice", "UPDATE", False
+RESTART = "elapse", 300, True
+PLAYS = {
+    "names-race": steps("echo", "http", *[("race",)] * 40),
+    "name-prefix": steps("echo", "http", ("refuse", "name")),
+    "cron-unchecked": steps("echo", "http", ("refuse", "schedule")),
+    "tokens-unchecked": steps("echo", "http", ("refuse", "rights")),
+    "unknown-deleted stale-hash update-reaches-running": steps(
+        "echo", "http", ("while_a_call_runs", "update")
+    ),
+    "update-unsaved restart-enables disabled-is-500 disabled-triggers": steps(
+        "echo", "INSERT", ("switch", "a"), RESTART, CALL, WRITE
+    ),
+    "global-timeout": steps("loop", "http", CALL),
+    "global-memory memory-is-500 errors-unrecorded": steps("allocator", "http", CALL),
+    "other-export no-handler-succeeds": steps("no handler", "http", CALL),
+    "bounds-unchecked": steps("wild text", "http", CALL),
+    "instance-reused body-lost variables-lost log-prefix user-lost": steps(
+        "echo", "http", CALL, CALL
+    ),
+    "always-insert triggers-as-service": steps("echo", "UPDATE", WRITE),
+    "trigger-fails-writer queued-dropped": steps("loop", "UPDATE", *[WRITE] * 20),
+    "rollback-triggers": steps("echo", "INSERT", ("fail_to_change_rows", "service_role")),
+    "never-ticks anonymous-jobs slots-pile-up restart-skips": steps("query", "* * * * *", RESTART),
+    "context-ignored reads-unfiltered owner-like": asks("c%", "SELECT count(*) FROM t1"),
+    "anonymous-let-in": asks(None, "SELECT * FROM t1"),
+    "rows-given-away": asks("alice", "UPDATE t1 SET owner_id = 'bob'"),
+    "replaces-hidden": asks("alice", "REPLACE INTO t1 (id, c1) VALUES (100, 1)"),
+    "pieces-leak": says(start=3),
+    "base64-shifted": says("base64", before=":"),
+    "error-unredacted output-unredacted config-unredacted process-variables": says(way="panic"),
+    "restart-forgets-secrets": says(history="restarted"),
+    "invalid-deployed text-accepted": lambda runtime: deploy.check(b"(module)", runtime),
+    "any-size": lambda runtime: deploy.check(b"\0asm\1\0\0\0", runtime),
+}
+
+
+def test_no_fault_is_left_out():
+    assert sorted(" ".join(PLAYS).split()) == sorted(TARGET.faults)
+
+
+@pytest.mark.parametrize("names", PLAYS)
+def test_faults_are_seen(runtime, names):
+    PLAYS[names](runtime)
+    for name in names.split():
+        with faults.planted(name), pytest.raises(Violation):
+            PLAYS[names](runtime)

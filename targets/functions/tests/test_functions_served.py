@@ -1,0 +1,103 @@
+"""The reference as a program: flows by HTTP, the suites, and what its README has people type."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.functions import bench, remote, stress
+from fuzzfarm.targets.functions.machine.steps import machine
+from fuzzfarm.targets.functions.tests.test_functions_parts import ON_USERS, deploy, every, told
+from fuzzfarm.targets.world.process import free_port
+
+
+@pytest.fixture(scope="module")
+def embedded():
+    with remote.program("--virtual-clock") as served:
+        yield served
+
+
+def test_http_function_e2e(runtime):
+    deploy(runtime, "a", "hello")
+    assert runtime.invoke("a", {"name": "World"}).expect(200, "it") == {"message": "Hello, World!"}
+    assert told(runtime, "a") == ["success"]
+
+
+def test_database_trigger_e2e(runtime):
+    for table in ("users", "profiles"):
+        runtime.rows(f"CREATE TABLE {table} (id, owner_id)")
+    sql = "INSERT INTO profiles (id) VALUES (json_extract(?1, '$.new.id'))"
+    deploy(runtime, "a", "query", trigger=ON_USERS, config={"environment": {"SQL": sql}})
+    runtime.sql("INSERT INTO users (id) VALUES (7)", "alice")
+    runtime.send("POST", "/clock/0", {}, b"")
+    assert runtime.rows("SELECT * FROM profiles") == [{"id": 7, "owner_id": "alice"}]
+    assert told(runtime, "a", "trigger") == ["database"]
+
+
+def test_schedule_trigger_e2e(runtime):
+    deploy(runtime, "a", "hello", trigger=every("* * * * *"))
+    runtime.send("POST", "/clock/61", {}, b"")
+    assert told(runtime, "a", "trigger") == ["schedule"]
+
+
+def test_timeout_enforcement(runtime):
+    """That it ends before 3 s is for the suite: a busy machine may take longer."""
+    deploy(runtime, "a", "loop", config={"timeout_s": 2})
+    assert runtime.invoke("a").status == 504
+    assert told(runtime, "a", "duration_ms")[0] >= 2000
+
+
+def test_memory_limit_enforcement(runtime):
+    assert stress.check(b"memory", runtime).startswith("507 for 128 MB")
+
+
+def test_no_memory_leak_after_1000_invocations(runtime):
+    assert stress.check(b"leak", runtime).endswith("after 1,000 calls")
+
+
+def test_1000_concurrent_invocations(runtime):
+    assert stress.check(b"concurrent", runtime).endswith("1,000 records")
+
+
+def test_cold_start_performance(runtime):
+    """As a ratio; milliseconds are for the suite."""
+    _, figures = bench.SCENARIOS["cold"](runtime, 0.2)
+    assert float(re.search(r"([\d.]+) times", figures)[1]) < 50
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.parametrize(
+    "name", ["cold", "overhead"], ids=["bench_cold_start", "bench_invoke_simple_function"]
+)
+def test_benchmarks(runtime, name):
+    assert bench.check(name.encode(), runtime).startswith("p95")
+
+
+def test_the_machine_runs_by_address(runtime, monkeypatch):
+    monkeypatch.setenv("FUNCTIONS_KEY", "wrong" * 8)
+    with pytest.raises(FarmError, match="refuses the farm's token"):
+        remote.at_address(runtime._address)
+    state = machine(runtime)()
+    state.begin("echo", "UPDATE")
+    state.change_rows("bob", "UPDATE", then_panic=True)
+    state.while_a_call_runs("update")
+    state.is_as_expected()
+    assert told(runtime, "a", "user_id") == ["bob", "bob"]
+
+
+def test_the_commands_of_the_readme_work():
+    if not all(map(shutil.which, ("curl", "openssl"))) and os.environ.get("FUZZ_REQUIRE") != "all":
+        pytest.skip("the program curl or openssl is missing")
+    page = pathlib.Path(remote.__file__).with_name("README.md").read_text()
+    script = re.search(r"```sh\n(.*?)```", page, re.DOTALL)[1].replace("8000", str(free_port()))
+    script = "export no_proxy=127.0.0.1\n" + script.replace("python", sys.executable)
+    said = subprocess.check_output(["bash", "-c", script], text=True, timeout=300)
+    assert '{"message": "Hello, World!"}' in said
+    assert '"trigger": "schedule", "status": "success"' in said
+    assert '[{"profiles": 1}]' in said
