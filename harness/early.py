@@ -28,6 +28,7 @@ first: list[Started] = []
 
 def begin() -> None:
     """Start it: it imports while the run is planned."""
+    descriptors.open_closed_streams()
     first.append(start(sys.executable))
 
 

@@ -48,7 +48,7 @@ class Home:
 
     @property
     def set_aside(self) -> pathlib.Path:
-        """What was damaged and is kept for a person to look at."""
+        """Damaged inputs, and crashes whose own folder is damaged: for a person to look at."""
         return self.root / "set-aside"
 
 

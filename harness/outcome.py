@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 import click
 
+from fuzzfarm.targets import descriptors
 from fuzzfarm.targets.errors import FarmError
 
 SHRUNK = 4
@@ -24,6 +25,15 @@ NOBODY_READS = 141
 
 
 _FULL = (errno.ENOSPC, errno.EDQUOT)
+_ELSEWHERE = "or choose another place, as with --home DIR"
+_REMEDIES = {
+    **dict.fromkeys((errno.EACCES, errno.EPERM), f"give this user the right, {_ELSEWHERE}"),
+    errno.EROFS: f"mount it for writing, {_ELSEWHERE}",
+    errno.EIO: f"check the disk, {_ELSEWHERE}",
+    errno.EFBIG: "raise the limit: ulimit -f",
+    **dict.fromkeys((errno.EMFILE, errno.ENFILE), "raise the limit: ulimit -n"),
+}
+"""Errors of the system that the surroundings cause → what helps."""
 
 
 class Broke(Exception):
@@ -36,13 +46,27 @@ def is_full(error: Exception) -> bool:
     return any(f"[Errno {number}]" in last for number in _FULL)
 
 
+def mishap(error: Exception) -> str:
+    """A line for an error, also a child's, that the surroundings are to blame for; else empty."""
+    last = str(error).rstrip().rpartition("\n")[2]
+    if isinstance(error, FarmError):
+        return last
+    if is_full(error):
+        return f"the disk is full: {last}; make room, or choose another with --home DIR"
+    if "No usable temporary directory" in last:
+        return "there is no folder for temporary files that can be written: set TMPDIR"
+    remedies = (text for number, text in _REMEDIES.items() if f"[Errno {number}]" in last)
+    return next((f"{last.partition('] ')[2]}; {text}" for text in remedies), "")
+
+
 def run(command: click.Command, args: Sequence[str] | None = None) -> int:
     """Run a command line (default: this process's) and return the exit code; never raises.
 
     An int that a command returns is its exit code. A `FarmError` becomes one line on stderr and its
-    `exit_code`, as does a full disk; wrong use is 2; any other exception is our bug: a traceback
+    `exit_code`, as does a `mishap`; wrong use is 2; any other exception is our bug: a traceback
     and 70.
     """
+    descriptors.open_closed_streams()
     name, stdout = command.name or "fuzz", sys.stdout
     if isinstance(stdout, io.TextIOWrapper):  # a terminal that cannot show a letter is no bug
         stdout.reconfigure(errors="backslashreplace")
@@ -68,9 +92,9 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
             return _nobody_reads()
         return leave.code if isinstance(leave.code, int) else int(leave.code is not None)
     except Exception as error:  # the last place that can tell our bug from everything else
-        if is_full(error):
-            last = str(error).rstrip().rpartition("\n")[2]
-            _say(f"{name}: the disk is full: {last}; make room, or choose another with --home DIR")
+        if told := mishap(error):
+            _say(f"{name}: {told}")
+            _drop_unwritten()
             return FarmError.exit_code
         return _broken(name)
     return code if isinstance(code, int) else 0
@@ -80,6 +104,14 @@ def _broken(name: str) -> int:
     traceback.print_exc()
     _say(f"{name}: this is a bug of the farm, not of what it tests; please report the lines above")
     return BROKEN
+
+
+def _drop_unwritten() -> None:
+    """Give up output that its disk does not take, of which Python would complain at exit."""
+    try:
+        sys.stdout.flush()
+    except OSError:
+        _nobody_reads()
 
 
 def _nobody_reads() -> int:

@@ -7,6 +7,7 @@ module is imported before the first child starts, so it imports next to nothing.
 from __future__ import annotations
 
 import os
+import sys
 
 _PIDFD_OPEN = 434
 """Number of the system call, the same on x86-64 and Arm."""
@@ -35,3 +36,12 @@ def _called(function: str, *arguments: int | bytes) -> int:
     if result < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     return result
+
+
+def open_closed_streams() -> None:
+    """Lead standard streams that are closed nowhere: the next file would get their number."""
+    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
+        if getattr(sys, name) is None:
+            descriptor = os.open(os.devnull, os.O_RDWR)
+            os.set_inheritable(descriptor, True)
+            setattr(sys, name, os.fdopen(descriptor, mode, encoding="utf-8", errors="replace"))

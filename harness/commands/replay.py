@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs import cases
-from fuzzfarm.harness.jobs.cases import Case
+from fuzzfarm.harness.jobs.cases import LARGEST_BYTES, Case
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.targets.errors import FarmError
@@ -89,6 +89,11 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
                 f"{what} is a file: say what to run it on: fuzz replay {what} resp:parse"
             )
         try:
+            if (size := file.stat().st_size) > LARGEST_BYTES:
+                raise FarmError(
+                    f"{what} has {size:,} bytes, an input at most {LARGEST_BYTES >> 20} MiB: "
+                    "name the input itself, or cut it with head -c"
+                )
             return Case(file.read_bytes(), selection)
         except OSError as error:
             raise FarmError(f"{what}: {error.strerror}; name a crash id or a file") from error

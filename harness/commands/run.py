@@ -7,6 +7,7 @@ import os
 import pathlib
 import secrets
 import shlex
+import shutil
 import signal
 import sys
 import time
@@ -153,9 +154,16 @@ def carry_out(
     _stop_on_signals(stop)
     places = Places(store, jobs, options)
     # What judges and tells takes long to import; by now, workers import their subjects beside it.
+    from fuzzfarm.harness.crashes.store import require_known
     from fuzzfarm.harness.runs.journal import Journal
     from fuzzfarm.harness.runs.supervisor import Supervisor
 
+    try:
+        require_known(store)
+    except FarmError:
+        places.close()
+        shutil.rmtree(store.run(options.run), ignore_errors=True)
+        raise
     code = 0
     with Journal(store.run(options.run)) as journal:
         heard: list[Sink] = [journal, *(make() for make in listeners)]
@@ -164,6 +172,7 @@ def carry_out(
             for one in (said, *first):
                 for sink in heard:
                     sink.hear(one)
+            stop.error = journal.error
             code = getattr(said.event, "exit_code", code)
     bytecode.prune()
     return code

@@ -36,6 +36,7 @@ from fuzzfarm.harness.home import Home, write_atomic
 
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
 """Stands in each `crash.json` of this version; inside of a text its quotes would be escaped."""
+_VERSIONS = re.compile(rb'"(format|fingerprint_version)":\s*(\d{1,9})')
 _Fact = TypeVar("_Fact", Seen, Trial, Issue, Bisection)
 
 
@@ -70,6 +71,15 @@ def is_of_today(folder: pathlib.Path) -> bool:
         return _OF_TODAY in OnDisk(folder).facts()
     except (OSError, ValueError):
         return False
+
+
+def is_newer(folder: pathlib.Path) -> bool:
+    """Whether a newer farm has written the crash, told without reading all of it."""
+    try:
+        found = _VERSIONS.findall(OnDisk(folder).facts())
+    except (OSError, ValueError):
+        return False
+    return any(int(number) > (FORMAT if key == b"format" else VERSION) for key, number in found)
 
 
 def failed_on(folder: pathlib.Path, names: Collection[str]) -> bool:
@@ -130,14 +140,6 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
         write_atomic(folder / "crash.json", _encoded(crash), durable=not counts_only)
 
 
-def set_aside(home: Home, problem: Problem) -> None:
-    """Move a folder that cannot be read out of the way, whole, with the reason beside it."""
-    home.set_aside.mkdir(parents=True, exist_ok=True)
-    place = pathlib.Path(tempfile.mkdtemp(prefix=f"{problem.id}.", dir=home.set_aside))
-    write_atomic(place / "why.txt", f"{problem}\n".encode("utf-8", "backslashreplace"))
-    home.crash(problem.id).rename(place / problem.id)
-
-
 def _write(path: pathlib.Path, data: bytes) -> None:
     """Write a new file that outlasts a power cut from then on."""
     with path.open("xb") as file:
@@ -161,7 +163,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
     if version > VERSION:
         raise ValueError(f"a newer farm wrote it: its fingerprint version {version} is not known")
     example = _example(record["example"], files)
-    if version < VERSION:
+    if version < 6:
         example = dataclasses.replace(
             example,
             failure=older.today(example.failure),

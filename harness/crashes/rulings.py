@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
+import re
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named
@@ -17,6 +18,7 @@ from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.project import find_project
 from fuzzfarm.targets.registry import Found
+from fuzzfarm.targets.saved import text_of
 
 FILE = "rulings.json"
 FORMAT = 1
@@ -119,13 +121,13 @@ def read(folder: pathlib.Path) -> Rulings:
     """The rulings in `folder`; none without a file; FarmError when it cannot be understood."""
     path = folder / FILE
     try:
-        record: dict[str, Any] = json.loads(path.read_bytes())
+        record: dict[str, Any] = json.loads(_without_last_commas(text_of(path.read_bytes())))
         if record["format"] != FORMAT:
             raise ValueError(f"format {record['format']!r} is not {FORMAT}")
         return Rulings(
-            accepted=tuple(Accepted(**item) for item in record["accepted"]),
-            merged=tuple(Merged(**item) for item in record["merged"]),
-            split=tuple(Split(**item) for item in record["split"]),
+            accepted=tuple(Accepted(**_checked(item)) for item in record["accepted"]),
+            merged=tuple(Merged(**_checked(item)) for item in record["merged"]),
+            split=tuple(Split(**_checked(item)) for item in record["split"]),
         )
     except FileNotFoundError:
         return NONE
@@ -136,6 +138,20 @@ def read(folder: pathlib.Path) -> Rulings:
             f"{path} cannot be understood: {type(error).__name__}: {error}; correct it by hand, or "
             "take back its last change"
         ) from error
+
+
+def _checked(item: dict[str, str]) -> dict[str, str]:
+    """A ruling with its ids as the farm writes them. ValueError for one that no crash can have."""
+    ids = {key: item[key].strip().lower() for key in ("crash", "into") if key in item}
+    for name in ids.values():
+        if not re.fullmatch("crash-[0-9a-f]{12}", name):
+            raise ValueError(f"{name!r} is no whole id, which has crash- and 12 digits")
+    return item | ids
+
+
+def _without_last_commas(text: str) -> str:
+    """JSON without a comma behind the last item, which stays when a person removes a ruling."""
+    return re.sub(r'("(?:[^"\\]|\\.)*+"?)|,(?=\s*+[\]}])', lambda found: found[1] or " ", text)
 
 
 def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:

@@ -30,9 +30,9 @@ from fuzzfarm.harness.crashes.folder import (
     Problem,
     create,
     failed_on,
+    is_newer,
     is_of_today,
     read,
-    set_aside,
     update,
 )
 from fuzzfarm.harness.crashes.rulings import Rulings
@@ -49,6 +49,7 @@ __all__ = [
     "Sighting",
     "Trial",
     "absorb",
+    "advice",
     "bring_up_to_date",
     "change",
     "crashes",
@@ -58,6 +59,7 @@ __all__ = [
     "of",
     "place",
     "record",
+    "require_known",
     "to_json",
     "tried",
 ]
@@ -66,20 +68,46 @@ LOCK_TIMEOUT_S = 30.0
 """How long another process may hold the store."""
 
 
-def record(home: Home, sighting: Sighting, decided: Rulings = rulings.NONE) -> tuple[Crash, bool]:
+def record(
+    home: Home,
+    sighting: Sighting,
+    decided: Rulings = rulings.NONE,
+    tell: Callable[[str], object] = str,
+) -> tuple[Crash, bool]:
     """Store a sighting; returns the crash as now known, and whether it was unknown before.
 
-    Safe beside other processes. A folder that cannot be read is moved to `set-aside/`, whole.
+    Safe beside other processes. A folder that cannot be read stays, and `tell` gets a line on it.
     """
     latest = decided.ruled(of(sighting))
     with _locked(home):
         _bring_up_to_date(home)
         known = read(home.crash(latest.id)) or _adopted(home, latest)
+        if isinstance(known, Problem):
+            tell(f"{known}; {advice(home)}")
         ((run, ours),) = latest.runs.items()
         if isinstance(known, Crash) and (seen := known.runs.get(run)) is not None:
             total = dataclasses.replace(ours, count=seen.count + sighting.count)
             latest = dataclasses.replace(latest, runs={run: total})
         return _joined(home, latest, known), known is None
+
+
+def advice(home: Home) -> str:
+    """What to do about a damaged folder whose crash has come again."""
+    return f"it stays as it is; once it is mended or removed: triage import {home.set_aside}"
+
+
+def require_known(home: Home) -> None:
+    """FarmError when a newer farm has written in this home."""
+    for crash in _ids(home):
+        _require_known(home, crash)
+
+
+def _require_known(home: Home, crash: str) -> None:
+    if is_newer(home.crash(crash)):
+        raise FarmError(
+            f"home {home.root} has crashes in the format of a newer farm, such as {crash}: "
+            "upgrade fuzzfarm, or choose another home with --home DIR"
+        )
 
 
 def absorb(home: Home, crash: Crash) -> tuple[Crash, bool]:
@@ -150,6 +178,7 @@ def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
             folder = home.crash(crash)
             one = read(folder) if not on or failed_on(folder, on) else None
         if isinstance(one, Problem):
+            _require_known(home, crash)
             problems.append(one)
         elif one is not None:  # else it is not wanted, or was removed meanwhile
             found[one.id] = merge(found[one.id], one) if one.id in found else one
@@ -212,7 +241,9 @@ def _ids(home: Home) -> list[str]:
 def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
     """Add a crash to what is known of it, which was just read."""
     if isinstance(known, Problem):
-        set_aside(home, known)
+        _require_known(home, known.id)
+        aside = Home(home.set_aside)
+        return _joined(aside, crash, read(aside.crash(crash.id)))
     if not isinstance(known, Crash):
         create(home, crash)
         return crash
@@ -248,7 +279,10 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
 def _renamed(home: Home, before: str, crash: Crash) -> Crash:
     """Move a crash to its new id, and to what is known under that; if cut short, both are there."""
     old, new = home.crash(before), home.crash(crash.id)
-    merged = _joined(home, crash, read(new))
+    there = read(new)
+    if isinstance(there, Problem):
+        return crash
+    merged = _joined(home, crash, there)
     for path in old.iterdir():
         if not (new / path.name).exists():
             path.rename(new / path.name)
@@ -262,6 +296,7 @@ def _bring_up_to_date(home: Home, *, again: bool = False) -> None:
     with contextlib.suppress(FileNotFoundError):
         if not again and mark.read_bytes() == str(VERSION).encode():
             return
+    require_known(home)
     for crash in _ids(home):
         known = None if is_of_today(home.crash(crash)) else read(home.crash(crash))
         if isinstance(known, Crash) and known.id != crash:

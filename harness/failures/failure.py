@@ -314,8 +314,9 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
         number = int(found["line"]) if found["line"].isdigit() else 0
         module = module_of(found["file"], roots)
         stacks[-1][1].append(Frame(module, found["name"], number, found["file"]))
-    filled = sorted((stack for stack in stacks if stack[1]), key=lambda stack: not stack[0])
-    frames = filled[0][1][::-1] if filled else _native_frames(faulthandler_text)
+    # When a native thread dies, all that Python tells of are others, which have done nothing.
+    filled = [frames for died, frames in stacks if frames and (died or not cause)]
+    frames = filled[0][::-1] if filled else _native_frames(faulthandler_text)
     return Failure("death", cause, frames=tuple(frames), text=faulthandler_text[-MAX_TEXT:])
 
 

@@ -29,16 +29,17 @@ from fuzzfarm.harness.failures.frames import (
     test_of,
 )
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.failures.statement import literal, raises, shape, surroundings
+from fuzzfarm.harness.failures.statement import literal, operand, raises, shape, surroundings
 
-VERSION = 6
+VERSION = 7
 """Changes whenever the same failure would get another fingerprint than before."""
 FORM = "v2"
 """What a fingerprint begins with: its parts are the same since the second version.
 
 The fifth one leaves out in which of the farm's own modules a class is; the sixth names the function
 that a hang is in, whoever calls an assertion helper, and the check whose subject cannot read what
-it wrote.
+it wrote. The seventh has the last name of a class, the file that does not compile, and of a
+condition only the operand that failed.
 """
 TITLE_MESSAGE = 80
 """Characters of a message that go into a title."""
@@ -52,6 +53,9 @@ _DEEP_STACK = 80
 _VALUE = r"['\"`(\[{<]|(?<![\w.])-?\d|\\|(?<!\w)[A-Za-z]?:?/\w|\x1b"
 _EDGES = " :,;-.="
 _UNKNOWN_NAME = re.compile(r"name '(\w+)' is not defined")
+SYNTAX = ("SyntaxError", "IndentationError", "TabError")
+_NOT_COMPILED = re.compile(r"\(([^()]+)\.py, line \d+\)$")
+_NOT_SET = re.compile(r"\w+ assignment index|(?:'\w+' object does not support )item assignment")
 _TEMPLATE = re.compile(rf"(?:(?!{_VALUE}).)*")
 
 
@@ -87,29 +91,31 @@ def _line(found: Parts) -> str:
 
 
 def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
-    """Lines that older versions gave this failure, the newest first, where they are others: the
-    fifth one knew no assertion helpers, and of a hang only the module; the fourth one also said
-    where each class is."""
+    """Lines that older versions gave this failure, the newest first, where they are others; see
+    `FORM`."""
     whole = resolved(failure)
-    fifth = parts(failure, own, fifth=True)
-    lines = [_line(fifth)]
+    fifth = parts(failure, own, 5)
+    lines = [_line(parts(failure, own, 6)), _line(fifth)]
     name = origin(whole, Sieve(whole, own)).type
     if name in _FORMER or name.startswith(OURS):
         then = _FORMER.get(name) or _type(name.removeprefix(OURS))
         lines.append(_line(dataclasses.replace(fifth, type=then)))
     now = fingerprint(failure, own)
-    return tuple(line for line in lines if line != now)
+    return tuple(line for line in dict.fromkeys(lines) if line != now)
 
 
-def parts(failure: Failure, own: tuple[str, ...], *, fifth: bool = False) -> Parts:
-    """Parts of the failure's fingerprint; `fifth`: by the rules of its fifth version."""
-    found, test = _parts(failure, own, fifth)
+def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Parts:
+    """Parts of the failure's fingerprint, by the rules of a version from the fifth on."""
+    found, test = _parts(failure, own, version)
+    last = found.type.rpartition(".")[2]
+    if version > 6 and last.lower() != "error":  # rich, IPython and Django print no more of it
+        found = dataclasses.replace(found, type=last)
     return dataclasses.replace(found, place=test) if test else found
 
 
-def _parts(failure: Failure, own: tuple[str, ...], fifth: bool) -> tuple[Parts, str]:
+def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts, str]:
     """The parts, and the test whose own statement failed: many tests have the same assertions."""
-    failure = resolved(failure)
+    failure, fifth = resolved(failure), version == 5
     sieve = Sieve(failure, own, asserters=not fifth)
     link = origin(failure, sieve)
     names = sieve.names(link.frames)
@@ -126,12 +132,28 @@ def _parts(failure: Failure, own: tuple[str, ...], fifth: bool) -> tuple[Parts, 
         again = f"again {shape(caller.statement).text}".rstrip()
         found = dataclasses.replace(found, type=_type(failure.type), detail=again)
         return dataclasses.replace(found, place=place(caller)), ""
+    if version > 6 and (file := _uncompiled(link)):
+        return dataclasses.replace(found, place=file), ""
     if not names:
         return dataclasses.replace(found, place="-", detail=template(link.message)), ""
-    return _of_statement(found, link, names, sieve), test_of(names[-1])
+    return _of_statement(found, link, names, sieve, version), test_of(names[-1])
 
 
-def _of_statement(found: Parts, link: Failure, names: Sequence[Frame], sieve: Sieve) -> Parts:
+def _uncompiled(link: Failure) -> str:
+    """The module whose file does not compile; empty for other failures, and for a text that the
+    subject compiles: that may be an input."""
+    found = _NOT_COMPILED.search(link.message) if link.type in SYNTAX else None
+    calls = [it for it in link.frames if "importlib" not in it.file]
+    loaders = any("_pytest/assertion" in it.file or "runpy" in it.file for it in calls[-3:])
+    if not found or (calls and "import" not in calls[-1].source and not loaders):
+        return ""
+    package = re.search(r"(?:from|import) ([\w.]+)", calls[-1].source) if calls else None
+    return package[1] if package and found[1] == "__init__" else found[1]
+
+
+def _of_statement(
+    found: Parts, link: Failure, names: Sequence[Frame], sieve: Sieve, version: int
+) -> Parts:
     """What failed names a crash better than where: functions are renamed, split and joined.
 
     A function counts where the statement is not known, or such as many functions have it.
@@ -153,10 +175,13 @@ def _of_statement(found: Parts, link: Failure, names: Sequence[Frame], sieve: Si
     unknown = _UNKNOWN_NAME.match(link.message) if link.type == "NameError" else None
     if unknown:
         return dataclasses.replace(found, place=module, detail=unknown[1])
+    if version > 6 and (refused := _NOT_SET.search(link.message)):
+        # Few statements of a module fail so, and these are soon moved into a helper.
+        return dataclasses.replace(found, place=module, detail=refused[0])
     what = shape(statement)
     if what.is_telling:
         return dataclasses.replace(found, place=module, detail=what.text)
-    around = surroundings(inner.source)
+    around = surroundings(operand(inner.source, statement) if version > 6 else inner.source)
     detail = f"{what.text} in {around.text}" if around.text not in ("", what.text) else what.text
     return dataclasses.replace(found, place=module if around.names else function, detail=detail)
 

@@ -245,6 +245,16 @@ def surroundings(source: str) -> Shape:
     return Shape(text[:MAX_SHAPE], writer.names, writer.steps)
 
 
+def operand(source: str, statement: str) -> str:
+    """The operand of `and` and `or` in a line that has the statement in it; else the line."""
+    line, part = (parsed(text.strip()[:MAX_STATEMENT]) for text in (source, statement))
+    if line is None or part is None:
+        return source
+    wanted = ast.unparse(_failing_part(part))
+    operands = (it for node in ast.walk(line) if isinstance(node, ast.BoolOp) for it in node.values)
+    return min((it for it in map(ast.unparse, operands) if wanted in it), key=len, default=source)
+
+
 class _Writer(ast.NodeVisitor):
     """Writes one shape, and counts what it says."""
 

@@ -18,6 +18,9 @@ from fuzzfarm.targets.registry import Found, Registry
 from fuzzfarm.targets.requirements import installed
 from fuzzfarm.targets.selection import select
 
+LARGEST_BYTES = 64 << 20
+"""Size of the largest file that is taken as an input."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:

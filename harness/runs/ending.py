@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+import pathlib
 from collections.abc import Collection, Iterable
 
-from fuzzfarm.harness.outcome import BROKEN, INTERRUPTED
+from fuzzfarm.harness.outcome import BROKEN, INTERRUPTED, is_full, mishap
+from fuzzfarm.harness.runs.journal import NAME
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.targets.errors import FarmError, MissingError
+
+
+def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
+    """The reason for the end of the run with this folder, and the error to raise for it."""
+    if mishap(error):
+        return "full" if is_full(error) else "surroundings", error
+    if not (folder / NAME).exists():
+        return "surroundings", FarmError(f"{folder} was removed during the run: run it again")
+    return f"broke: {type(error).__name__}", error
 
 
 def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) -> int:
@@ -15,7 +26,7 @@ def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) ->
     rest were not to begin."""
     if reason.startswith("broke"):
         return BROKEN
-    if reason == "full":
+    if reason in ("full", "surroundings"):
         return FarmError.exit_code
     if crashes:
         return 1

@@ -181,7 +181,7 @@ class JobFinished(NamedTuple):
 class RunFinished(NamedTuple):
     """The run is over: `reason` is `budget`, `executions` (each job did those that were asked for),
     `interrupted`, `late` (a gate was stopped before it could tell), `nothing-left`, `full` (the
-    disk) or `broke: …`."""
+    disk), `surroundings` (rights, limits, a home that was removed) or `broke: …`."""
 
     reason: str
     exit_code: int

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import dataclasses
 import functools
+import os
 import pathlib
 import time
 from collections.abc import Collection, Iterator, Sequence
@@ -65,6 +67,10 @@ class Findings:
         """Crash id → what was said of it."""
         self.fixed: list[str] = []
         """Ids of stored crashes that do not happen any more."""
+        self.error: OSError | None = None
+        """Why a crash could not be stored."""
+        self._notices: dict[str, bool] = {}
+        """What a person has to know of the store → whether it was said."""
 
     def suspect(
         self,
@@ -146,6 +152,9 @@ class Findings:
             said = self._store(verdict, known)
             if said is not None:
                 yield suspect.job, said
+            for text in [text for text, is_said in self._notices.items() if not is_said]:
+                self._notices[text] = True
+                yield suspect.job, Noticed(text)
 
     def told(self) -> Iterator[tuple[Job, CrashTold]]:
         """Each crash of this run as it is stored now, with its smallest input."""
@@ -159,8 +168,23 @@ class Findings:
             if known.crash is not None and known.unrecorded > 0:
                 sighting = self._sightings[known.crash]
                 now = dataclasses.replace(sighting, time_s=time.time(), count=known.unrecorded)
-                crashes.record(self._home, now, self._rulings[sighting.target])
+                self._record(now, self._rulings[sighting.target])
                 known.unrecorded = 0
+
+    def _record(self, sighting: Sighting, decided: Rulings) -> tuple[Crash, bool]:
+        """The crash as it is known now, and whether it is new; also where it cannot be stored."""
+        try:
+            return crashes.record(self._home, sighting, decided, self._notice)
+        except OSError as error:
+            self.error, crash = error, decided.ruled(crashes.of(sighting))
+            is_new = not os.path.lexists(self._home.crash(crash.id))
+            if is_new:
+                data = base64.b64encode(sighting.data).decode()
+                self._notice(f"{crash.id} cannot be stored; its input in base64: {data}")
+            return crash, is_new
+
+    def _notice(self, text: str) -> None:
+        self._notices.setdefault(text, False)
 
     def _store(self, verdict: Verdict, known: _Known) -> CrashFound | None:
         suspect = verdict.suspect
@@ -175,7 +199,7 @@ class Findings:
             tries=verdict.tries,
         )
         decided = self._decided(job)
-        crash, new = crashes.record(self._home, sighting, decided)
+        crash, new = self._record(sighting, decided)
         accepted = decided.acceptance(crash)
         known.unrecorded = max(known.unrecorded - 1, 0)
         known.crash, known.settled = crash.id, verdict.failed > 0

@@ -17,12 +17,18 @@ class Journal:
     def __init__(self, folder: pathlib.Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         self.path = folder / NAME
-        self._file = self.path.open("a", encoding="utf-8")
+        self._file = self.path.open("ab", buffering=0)
+        self.error: OSError | None = None
+        """Why it ends early. It is raised at the end, so that people still get their summary."""
 
     def hear(self, said: Said) -> None:
         """Write one event."""
-        self._file.write(to_json(said) + "\n")
-        self._file.flush()
+        line = f"{to_json(said)}\n".encode()
+        try:
+            while line and self.error is None:
+                line = line[self._file.write(line) :]
+        except OSError as error:
+            self.error = error
 
     def __enter__(self) -> Self:
         return self
@@ -34,3 +40,5 @@ class Journal:
         trace: TracebackType | None,
     ) -> None:
         self._file.close()
+        if self.error is not None and error is None:
+            raise self.error

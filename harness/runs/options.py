@@ -15,6 +15,8 @@ class Stop:
     """How a listener ends a run early: set `requested`; the run still ends in order."""
 
     requested: bool = False
+    error: OSError | None = None
+    """What keeps a listener from going on; it ends the run, too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

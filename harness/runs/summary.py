@@ -202,5 +202,7 @@ def _reason(reason: str) -> str:
             return "having nothing left to run"
         case "full":
             return "a full disk"
+        case "surroundings":
+            return "its surroundings"
         case _:
             return f"a bug of the farm ({reason})"

@@ -29,8 +29,8 @@ from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.outcome import Broke, is_full
-from fuzzfarm.harness.runs.ending import exit_code
+from fuzzfarm.harness.outcome import Broke
+from fuzzfarm.harness.runs.ending import cause_of, exit_code
 from fuzzfarm.harness.runs.estimate import chance_next_hour
 from fuzzfarm.harness.runs.events import (
     Event,
@@ -106,15 +106,17 @@ class Supervisor:
         try:
             reason = yield from self._work()
             yield from self._wind_down()
-        except Exception as error:  # our own bug: the run still ends in order, then it is raised
-            broke = error
-            reason = "full" if is_full(error) else f"broke: {type(error).__name__}"
+        except Exception as error:  # the run still ends in order, then it is raised
+            reason, broke = cause_of(error, self._scratch.parent)
         finally:
             self._places.close()
             abandoned = self._trials.abandon()
         for job, found in self._findings.judge(abandoned):
             yield self._said(found, job)
         self._findings.flush()
+        if broke is None and self._findings.error is not None:
+            reason, broke = cause_of(self._findings.error, self._scratch.parent)
+        yield from self._last_words()
         for job, told in self._findings.told():
             yield self._said(told, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
@@ -128,6 +130,8 @@ class Supervisor:
         self._findings.look_again([running.job for running in self._jobs], self._options.resting)
         while True:
             yield from self._notices()
+            if error := self._stop.error or self._findings.error:
+                raise error
             if self._stop.requested:
                 return "interrupted"
             left_s = self._left_s()
@@ -321,6 +325,8 @@ class Supervisor:
             end_s = min(end_s, time.monotonic() + RESERVE_S)
         for job, found in self._findings.judge(self._trials.finish(end_s)):
             yield self._said(found, job)
+
+    def _last_words(self) -> Iterator[Said]:
         for index, running in enumerate(self._jobs):
             if running.started:  # what ended before a job was refused is true as well
                 for test in running.tally.finished():

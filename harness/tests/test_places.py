@@ -45,5 +45,6 @@ def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
     farm = Farm(tmp_path / "home", tmp_path)
     suites = ("mysql_proxy:statistics", "mysql_proxy:statistics@reference+cap-overshoots")
     farm.fuzz("run", *suites, "--jobs", "1", "--scale", "0.05")
-    jobs = [event["job"] for event in farm.said("SuiteTestFinished")]
-    assert jobs == [jobs[0]] * 5 + [jobs[-1]] * 5
+    first, second = farm.said("JobStarted")
+    own = [it["active_s"] for it in farm.said("SuiteTestFinished") if it["job"] == first["job"]]
+    assert second["time_s"] - first["time_s"] >= sum(own) > 0

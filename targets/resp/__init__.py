@@ -154,6 +154,14 @@ TARGET = Target(
             max_size_bytes=512,
             weight=3.0,
         ),
+        "pubsub": Fuzz(
+            check="fuzzfarm.targets.resp.pubsub:check",
+            summary="a subscriber gets its messages, and gets over a malformed one",
+            grammar=GRAMMAR,
+            subjects=("redis-py",),
+            max_size_bytes=MAX_SIZE_BYTES,
+            weight=0.3,
+        ),
         "cancel": Fuzz(
             check="fuzzfarm.targets.resp.cancel:check",
             summary="a request that was given up never leaves its reply to the next one",

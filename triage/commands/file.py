@@ -285,4 +285,5 @@ class _Shown:
         click.echo(f"{dry}{said}", err=True)
         later = [done.crash.id for done in self._done if done.what == "postpone"]
         if later:
-            click.echo(f"left for another day: {', '.join(later)}", err=True)
+            more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""
+            click.echo(f"left for another day: {', '.join(later[:8])}{more}", err=True)

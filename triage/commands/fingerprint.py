@@ -10,11 +10,12 @@ import signal
 import click
 
 from fuzzfarm.harness.failures import last_words
-from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.triage.text import safe
-from fuzzfarm.triage.tracebacks.files import end, failure_in
+from fuzzfarm.triage.tracebacks.doubts import doubt
+from fuzzfarm.triage.tracebacks.files import end
+from fuzzfarm.triage.tracebacks.text import read
 
 
 @click.command("fingerprint")
@@ -26,6 +27,7 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     Each holds traceback or faulthandler text, perhaps inside a log; the last complete one counts.
     With --died SIGSEGV (or "exit 3") a log without any is named by what it says last.
     A file without any gets `none`, and the reason on stderr; the exit code is then 2.
+    Where a text lacks something that the name depends on, stderr says "not sure" and why.
     """
     if died is not None and not _is_cause(died):
         raise FarmError(f"--died {died!r}: give a signal or an exit code: SIGSEGV, 'exit 3'")
@@ -33,7 +35,11 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     for file in files:
         name, reason = safe(os.fsencode(file).decode(errors="replace")), ""
         try:
-            failure = failure_in(file) or (died and _death(died, file)) or None
+            text = end(file)
+            failure = read(text)
+            if failure and (why := doubt(failure, text)):
+                click.echo(f"triage: {name}: not sure: {why}", err=True)
+            failure = failure or (last_words.death(died, text) if died else None)
             reason = "" if failure else "no complete traceback or native stack"
         except OSError as error:
             failure, reason = None, error.strerror or type(error).__name__
@@ -47,7 +53,3 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
 
 def _is_cause(died: str) -> bool:
     return died in signal.Signals.__members__ or re.fullmatch(r"exit \d{1,3}", died) is not None
-
-
-def _death(cause: str, file: pathlib.Path) -> Failure:
-    return last_words.death(cause, end(file))

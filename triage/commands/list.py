@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import dataclasses
 import fnmatch
 import json
 import pathlib
+import shlex
 
 import click
 
@@ -12,6 +14,7 @@ from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.triage.decisions import accepted_of
+from fuzzfarm.triage.likeness import likenesses
 from fuzzfarm.triage.text import line, safe
 
 
@@ -20,10 +23,11 @@ from fuzzfarm.triage.text import line, safe
 @click.option("--state", type=click.Choice(STATES), help="Only crashes in this state.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
-def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> None:
+def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
     """List what was found; each line ends with the command that replays it.
 
-    With --json: {"crashes": […], "problems": […]}. What cannot be read is named on stderr, too.
+    With --json: {"crashes": […], "alike": […], "problems": […]}. Crashes that are probably one bug
+    are named on stderr; so is what cannot be read, and the exit code is then 2.
     """
     store = find_home(home or default_root())
     found = list(crashes(store))
@@ -40,6 +44,7 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
     if as_json:
         record = {
             "crashes": [to_json(crash) for crash in chosen],
+            "alike": [dataclasses.asdict(one) for one in likenesses(chosen)],
             "problems": [
                 {"id": problem.id, "path": str(problem.path), "reason": problem.reason}
                 for problem in problems
@@ -50,8 +55,13 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         tolerated = accepted_of(chosen)
         for crash in chosen:
             click.echo(line(crash, home, accepted=crash.id in tolerated))
+        option = f" --home {shlex.quote(str(home))}" if home else ""
+        for one in likenesses(chosen):
+            merge = f"triage merge {one.into} {one.crash}{option}"
+            click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
     for problem in problems:
         click.echo(f"triage: {safe(str(problem))}", err=True)
     if not chosen and not as_json:
         others = f" ({len(known)} others)" if known else ""
         click.echo(f"no such crashes in {store.root}{others}", err=True)
+    return 2 if problems else 0

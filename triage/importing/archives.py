@@ -26,7 +26,7 @@ from fuzzfarm.triage.importing.entry import (
     RefusedError,
     too_big,
 )
-from fuzzfarm.triage.importing.names import alike, cleaned, may_matter
+from fuzzfarm.triage.importing.names import alike, cleaned, is_leftover, may_matter
 from fuzzfarm.triage.importing.streams import CHUNK_BYTES, Directory, Forward, unpacked
 
 DAMAGED = (
@@ -72,6 +72,15 @@ class Unpacker:
         except (RefusedError, *DAMAGED) as error:
             yield Refused(archive.label, f"cannot be unpacked to its end: {_said(error)}")
 
+    def inflate(self, packed: Entry) -> Entry | Refused:
+        """A single file that was compressed; as it is, if only its name says so."""
+        try:
+            with packed.path.open("rb") as file:
+                path = self._write(unpacked(file), self._budget.spend)
+        except (FullError, RefusedError, *DAMAGED) as error:
+            return Refused(packed.label, f"cannot be unpacked: {_said(error)}")
+        return Entry(packed.name, path, packed.label, packed.time_s)
+
     def _zip(self, archive: Entry) -> Iterator[Entry | Refused]:
         with Directory(archive.path) as file, zipfile.ZipFile(file) as content:
             seen: set[str] = set()
@@ -99,7 +108,12 @@ class Unpacker:
                     content.members.clear()  # else all headers stay in memory
                     try:
                         name = self._enter(archive, item.name)
-                        if item.isdir() or not _is_plain(item) or not may_matter(name):
+                        if (
+                            item.isdir()
+                            or is_leftover(name)
+                            or not _is_plain(item)
+                            or not may_matter(name)
+                        ):
                             continue
                         _check_new(name, seen)
                         packed = content.extractfile(item)

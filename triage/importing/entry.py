@@ -8,7 +8,9 @@ import os
 import pathlib
 import stat
 
-FILE_BYTES = 64 << 20
+from fuzzfarm.harness.jobs.cases import LARGEST_BYTES
+
+FILE_BYTES = LARGEST_BYTES
 """A larger file is refused."""
 ENTRIES = 200_000
 """Entries of archives that are looked at in one import."""

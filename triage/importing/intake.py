@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
 from fuzzfarm.harness.crashes.rulings import Rulings
-from fuzzfarm.harness.crashes.store import bring_up_to_date, crashes, join
+from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.plan import Job
@@ -157,7 +157,10 @@ class Intake:
             bring_up_to_date(self._home)
             self._up_to_date = True
         now, before = join(self._home, crash)
-        self.account.tell(now.id, new=not isinstance(before, Crash), changed=now != before)
+        if isinstance(before, Problem):
+            self.account.refused.append(Refused(now.id, f"{before}; {advice(self._home)}"))
+        else:
+            self.account.tell(now.id, new=before is None, changed=now != before)
         return now
 
     def _decided(self, target: str) -> Rulings:

@@ -29,8 +29,23 @@ _CLUSTERFUZZ = re.compile(r"clusterfuzz-testcase-(?:minimized-)?[\w.-]+")
 _AFL = re.compile(r"id[:_]\d{6}(?:\D.*)?")  # `_` where file systems have no colon
 _AFL_FOLDER = re.compile(r"(?:crashes|hangs)(?:[._-].*)?")  # AFL++ dates old ones on resuming
 _ARCHIVE = re.compile(r".+\.(?:zip|tar|tgz|txz|tbz2?|tar\.(?:gz|xz|bz2|zst))", re.IGNORECASE)
+_RENAMED = re.compile(
+    r"(?:\.(?:txt|bin|dat|raw|log|dms|gz|bz2|xz)|\.\d{1,3}| ?\((?:\d{1,3}|copy(?: \d+)?)\)"
+    r"|(?: -)?[ ._](?:copy|kopie|copie|copia)| \d{1,3}|(?<=[0-9a-f]{40})[-_]\d{1,3})+$",
+    re.IGNORECASE,
+)
+"""What GitHub, browsers and file managers put behind a name."""
 PASSED = frozenset(
-    (".git", ".venv", "__pycache__", "node_modules", "site-packages", "envs", "set-aside")
+    (
+        ".git",
+        "__MACOSX",
+        ".venv",
+        "__pycache__",
+        "node_modules",
+        "site-packages",
+        "envs",
+        "set-aside",
+    )
 )
 """Folders that hold nothing to import, but perhaps very much."""
 MAX_NAME = 1024
@@ -90,14 +105,27 @@ def is_input(name: str, *, alone: bool = False) -> bool:
     """Whether this is a crash file of libFuzzer, atheris, ClusterFuzz or AFL; `alone`: also
     without the folder that AFL puts it in."""
     *folders, last = name.split("/")
+    last = _RENAMED.sub("", last[:255])
     if _AFL.fullmatch(last):
         return alone or bool(folders and _AFL_FOLDER.fullmatch(folders[-1]))
     return bool(_LIBFUZZER.fullmatch(last) or _CLUSTERFUZZ.fullmatch(last))
 
 
+def is_packed_input(name: str) -> bool:
+    """Whether this is a crash file that somebody has compressed."""
+    return is_input(name, alone=True) and bool(re.search(r"\.(?:gz|bz2|xz)\b", _last(name).lower()))
+
+
 def is_passed(name: str) -> bool:
-    """Whether it lies in a folder that is not looked into."""
+    """Whether it lies in a folder that is not looked into, or is what macOS keeps beside a file."""
+    if _last(name).startswith("._"):
+        return True
     return any(part in PASSED or part.startswith(SCRATCH) for part in name.split("/")[1:-1])
+
+
+def is_leftover(name: str) -> bool:
+    """Whether it is of a home's environments or workers, which have links: no loss to tell of."""
+    return is_passed(name) or re.search(rf"/runs/{_PART}/(?:jobs|trials)/", name) is not None
 
 
 def may_matter(name: str) -> bool:

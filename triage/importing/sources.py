@@ -17,6 +17,7 @@ from fuzzfarm.triage.importing.names import (
     SCRATCH,
     is_archive,
     is_input,
+    is_packed_input,
     is_passed,
 )
 
@@ -55,7 +56,7 @@ def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused
     elif not is_input(name, alone=True) and (is_archive(name) or is_packed(file.path)):
         yield from _expanded(iter([file]), unpacker, NESTED, packed=True)
     else:
-        yield file
+        yield unpacker.inflate(file) if is_packed_input(name) else file
 
 
 def _expanded(
@@ -63,7 +64,9 @@ def _expanded(
 ) -> Iterator[Entry | Refused]:
     """The entries, archives among them replaced by what they hold; `packed`: all are archives."""
     for entry in entries:
-        if isinstance(entry, Refused) or not (packed or is_archive(entry.name)):
+        if isinstance(entry, Entry) and is_packed_input(entry.name) and not is_passed(entry.name):
+            yield unpacker.inflate(entry)
+        elif isinstance(entry, Refused) or not (packed or is_archive(entry.name)):
             yield entry
         elif is_passed(entry.name):
             continue

@@ -21,7 +21,7 @@ from fuzzfarm.harness.failures.failure import (
     Hang,
     module_of,
 )
-from fuzzfarm.harness.failures.fingerprint import before_values
+from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
 from fuzzfarm.harness.failures.frames import knows_subject
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.oracles import Violation
@@ -71,8 +71,8 @@ _OURS = {
     **{f"{kind.__module__}.{kind.__name__}": kind.__name__ for kind in (Hang, Violation)},
 }
 """The farm's own classes as a traceback calls them → as a failure does."""
-_QUALIFIED = ("json.decoder.JSONDecodeError", "subprocess.CalledProcessError", "zipfile.BadZipFile")
-"""Usual errors that their own module raises: rich, IPython and Django print the last name only."""
+_UNCOMPILED = re.compile(r'  File "(?:.*[/\\])?(?P<name>[^/\\]+)", line (?P<line>\d+)')
+"""The place of a syntax error, which is no call."""
 _KINDS = {"MemoryError": "memory", "Hang": "hang", "Violation": "oracle"}
 
 
@@ -95,7 +95,7 @@ def _of_log(text: str) -> Failure | None:
 
 def _of_lines(told: Sequence[str]) -> Failure | None:
     lines = as_printed(as_interpreter(told))
-    found = _last_traceback(lines)
+    found = _last_traceback(lines) or _script(lines)
     death = last_death(lines)
     if found is None or death is None:
         last = found or death
@@ -103,6 +103,15 @@ def _of_lines(told: Sequence[str]) -> Failure | None:
     if death[0] > found[0] or _tells_of_death(found[1]):
         return death[1]
     return found[1]
+
+
+def _script(lines: Sequence[str]) -> tuple[int, Failure] | None:
+    """The syntax error of the script that Python was started with, which has no traceback."""
+    for at in reversed(range(len(lines))):
+        if _UNCOMPILED.fullmatch(lines[at]):
+            found = _one(lines, at, 0)[0]
+            return (at, found) if found and found.type in SYNTAX else None
+    return None
 
 
 def _tells_of_death(failure: Failure) -> bool:
@@ -188,6 +197,7 @@ def _joined(nearer: Failure, further: Sequence[Failure], via: str) -> list[Failu
 def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int]:
     """The traceback whose frames begin here, with a group's members; where it ends."""
     frames: list[Frame] = []
+    place = ""
     while at < len(lines) and lines[at] not in _BETWEEN and not _HEADER.fullmatch(lines[at]):
         line = lines[at]
         at += 1
@@ -195,11 +205,13 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
             file = frame["file"]
             name, number = frame["name"], int(frame["line"])
             frames.append(Frame(module_of(file), name, number, file, *_statement(lines, at)))
+        elif file := _UNCOMPILED.fullmatch(line):
+            place = f" ({file['name']}, line {file['line']})"  # as the error itself says it
         elif (again := _REPEATED.fullmatch(line)) and frames:
             frames += frames[-1:] * min(int(again["times"][:4]), MAX_REPEATS)
         elif not line or line[0].isspace() or _goes_on(lines[at : at + 3]):
             continue  # source, carets, and what another thread wrote in between
-        elif error := _ERROR.fullmatch(line):
+        elif error := _ERROR.fullmatch(line + place * line.startswith(SYNTAX)):
             members, at = _members(lines, at, depth)
             return dataclasses.replace(_failure(error, frames), members=tuple(members)), at
         else:
@@ -269,8 +281,6 @@ def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
     after it."""
     told, message = error["type"], (error["message"] or "")[:2000]
     type_ = _OURS.get(told, told)
-    if frames and f"{frames[-1].module}.{told}" in _QUALIFIED:
-        type_ = f"{frames[-1].module}.{told}"
     kind = _KINDS[type_] if told in _OURS or type_ == "MemoryError" else "exception"
     if len(frames) > MAX_FRAMES:
         frames = [*frames[: MAX_FRAMES // 2], *frames[-(MAX_FRAMES // 2) :]]

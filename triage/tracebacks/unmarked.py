@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Frame
-from fuzzfarm.harness.failures.statement import parsed, raises
+from fuzzfarm.harness.failures.statement import parsed, raises, shape
 
 _SIGNS: Final = tuple(
     (re.compile(error), steps)
@@ -75,10 +75,21 @@ def _causes(error: str) -> list[str]:
 
 def _part(source: str, steps: Sequence[str]) -> str:
     """The first part of a line that is one of the steps; all of the line when none is."""
+    return next(iter(_fitting(source, steps)), source)
+
+
+def _fitting(source: str, steps: Sequence[str]) -> list[str]:
+    """The parts of a line that are the likeliest step which it has."""
     tree = None if raises(source) else parsed(source)
     nodes = [] if tree is None else list(_in_order(tree))
-    fitting = (node for step in steps for node in nodes if step in _steps(node))
-    return next(map(ast.unparse, fitting), source)
+    each = ([ast.unparse(node) for node in nodes if step in _steps(node)] for step in steps)
+    return next(filter(None, each), [])
+
+
+def is_guess(source: str, error: str) -> bool:
+    """Whether an error does not tell which part of its line has raised it."""
+    found = _fitting(source, _causes(error)) or _fitting(source, ["()"])
+    return len({shape(part).text for part in found}) > 1
 
 
 def _in_order(node: ast.AST) -> Iterator[ast.AST]:
@@ -93,7 +104,7 @@ def _steps(node: ast.AST) -> tuple[str, ...]:
     """Words for what a node does, as `_SIGNS` has them."""
     match node:
         case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
-            return (f"{name}()", "A()") if name[0].isupper() else (f"{name}()",)
+            return f"{name}()", "()", "A()" if name[0].isupper() else "()"
         case ast.Attribute(attr=name):
             return (f".{name}",)
         case ast.Subscript(slice=key, ctx=use):

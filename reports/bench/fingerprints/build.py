@@ -23,7 +23,9 @@ from fuzzfarm.targets.errors import MissingError
 TOOLS = ("pytest==8.4.2", "hypothesis==6.140.3")
 """What some drivers use."""
 COMMITS: Mapping[str, float] = {
-    "base": 62,
+    "base": 54,
+    "widened": 5,
+    "set": 3,
     "shifted": 11,
     "reformatted": 4,
     "edited": 4,

@@ -132,6 +132,34 @@ def edited(text: str, function: str, rng: random.Random) -> str:
     return ast.unparse(ast.fix_missing_locations(tree)) + "\n"
 
 
+def widened(text: str, function: str) -> str:
+    """The function with one more `or`, which never holds, in each of its conditions."""
+    tree, more = ast.parse(text), ast.parse("__name__.isdigit()", mode="eval").body
+    for node in (inner for found in _find(tree, function) for inner in ast.walk(found)):
+        if isinstance(node, ast.If | ast.While | ast.IfExp | ast.Assert):
+            node.test = ast.BoolOp(ast.Or(), [node.test, more])
+    return ast.unparse(tree) + "\n"
+
+
+def set_by_helper(text: str, function: str) -> str:
+    """The function sets elements through a new one."""
+    tree = ast.parse(text)
+    for node in list(_find(tree, function)):
+        _Setting().visit(node)
+    tree.body += ast.parse("def _put(items, key, value):\n    items[key] = value").body
+    return ast.unparse(ast.fix_missing_locations(tree)) + "\n"
+
+
+class _Setting(ast.NodeTransformer):
+    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+        match node.targets:
+            case [ast.Subscript(value=items, slice=key)] if not isinstance(key, ast.Slice):
+                return ast.Expr(
+                    ast.Call(ast.Name("_put", ast.Load()), [items, key, node.value], [])
+                )
+        return node
+
+
 def decorated(text: str, function: str) -> str:
     """The function wrapped by a decorator that counts its calls."""
     tree = ast.parse(text)

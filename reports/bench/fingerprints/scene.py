@@ -95,6 +95,8 @@ def make(
             return (
                 f"{plan.name} {sighting.bug} {plan.commit} {plan.route}: exit {code}: {end[:150]}"
             )
+        if plan.seed % 5 == 0:  # as Python before 3.11 prints it, and many loggers
+            text = re.sub(r"(?m)^.*    [~^][~^ ]*\r?\n", "", text)
         text_file(folder, sighting).write_text(text, encoding="utf-8")
         if plan.bug.kind == "death":
             roots = [_site(plan)]
@@ -120,6 +122,10 @@ def sources(plan: Plan, read: Mapping[str, str]) -> dict[str, str]:
     texts = {file: commits.unmarked(text) for file, text in texts.items()}
     if plan.commit == "edited":
         texts[first] = commits.edited(texts[first], name, rng)
+    elif plan.commit == "widened":
+        texts[first] = commits.widened(texts[first], name)
+    elif plan.commit == "set":
+        texts[first] = commits.set_by_helper(texts[first], name)
     elif plan.commit == "decorated":
         texts[first] = commits.decorated(texts[first], name)
     elif plan.commit in ("rethrown", "silenced"):

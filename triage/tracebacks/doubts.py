@@ -1,0 +1,36 @@
+"""Why the name of a failure that was read from a text may not be its usual one. Pure."""
+
+from __future__ import annotations
+
+import re
+
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.frames import Sieve
+from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.triage.tracebacks.unmarked import is_guess
+
+
+def doubt(failure: Failure, text: str) -> str:
+    """The reason in a few words; empty when there is none. `text` is what it was read from."""
+    whole = resolved(failure)
+    sieve = Sieve(whole, ())
+    link = origin(whole, sieve)
+    calls = sieve.names(link.frames)
+    if link.kind == "death" and not calls:
+        return "there is no stack of the thread that died"
+    if link.kind != "exception" or not calls:
+        return ""
+    last = text.rpartition("(most recent call last)")[2]
+    if not any(it.type.rpartition(".")[2] in last for it in (failure, link, *failure.members)) and (
+        text.count("(most recent call last)") > 1 + len(failure.chain)
+    ):
+        return "a later traceback is cut off"
+    source = calls[-1].source
+    if not source:
+        return "the failing line is not shown"
+    if re.match(r"raise .* from (?!None)\w+$", source) and not failure.chain:
+        return "the error has a cause that is not shown"
+    is_unmarked = "^^" not in text and "~^" not in text and calls[-1] is link.frames[-1]
+    if is_unmarked and is_guess(source, f"{link.type}: {link.message}"):
+        return "nothing marks which part of the line has failed"
+    return ""
