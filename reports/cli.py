@@ -6,19 +6,23 @@ import dataclasses
 import json
 import pathlib
 import shlex
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from fuzzfarm.harness import outcome
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
-from fuzzfarm.harness.home import default_root, find_home, write_atomic
+from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.journals import read
 from fuzzfarm.reports.markdown import markdown
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.registry import discover
+
+if TYPE_CHECKING:
+    from fuzzfarm.reports.pages.page import Page
 
 
 @click.group(name="reports")
@@ -33,26 +37,28 @@ def reports() -> None:
 @click.option(
     "--format",
     "form",
-    type=click.Choice(["markdown", "json"]),
+    type=click.Choice(["markdown", "html", "json"]),
     default="markdown",
     show_default=True,
     help="A page for people, or one JSON object for programs.",
 )
 @click.option("--output", type=pathlib.Path, help="Write to this file instead of stdout.")
+@click.option("--public", is_flag=True, help="HTML without what is never filed in public.")
 def build(
-    run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None
+    run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:
-    """Make the page of RUN (any unique beginning of its name; default: the latest)."""
+    """Make the page of RUN (any unique beginning of its name).
+
+    Without RUN, Markdown and JSON are of the latest run, and HTML is of the whole home.
+    """
     store = find_home(home or default_root())
-    folded = read(store, run)
-    stored: dict[str, Crash] = {}
-    for item in crashes(store):
-        if isinstance(item, Problem):
-            folded.problems.append(str(item))
-        else:
-            stored[item.id] = item
-    option = f" --home {shlex.quote(str(home))}" if home else ""
-    text = markdown(folded, stored, option) if form == "markdown" else as_json(folded, stored)
+    if form == "html":
+        name = None if run is None else read(store, run).name
+        text = _page(store, option="" if public else _option(home), run=name, public=public).whole()
+    elif public:
+        raise FarmError(f"--public with --format {form}: only html can leave crashes out")
+    else:
+        text = _of_run(store, read(store, run), form, _option(home))
     data = text.encode("utf-8", "backslashreplace")
     if output is None:
         click.echo(data, nl=False)
@@ -64,6 +70,47 @@ def build(
             f"--output {output} cannot be written: {error.strerror}; name a file in a folder "
             "that exists"
         ) from error
+
+
+@reports.command("serve")
+@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--port", type=click.IntRange(0, 65535), default=8377, help="Default 8377; 0: any.")
+@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
+    """Serve the HTML page on loopback until Ctrl-C; it follows runs as they go on."""
+    from fuzzfarm.reports.pages import live
+
+    store = find_home(home or default_root())
+    if metrics_port is not None:
+        live.OfLatestRun(store).serve(metrics_port)
+    try:
+        server = live.Server(port, store, _page(store, option=_option(home), live=True))
+    except OSError as error:
+        raise FarmError(f"--port {port}: {error.strerror}; choose another, or 0") from error
+    with server:
+        click.echo(f"http://127.0.0.1:{server.server_port}/")
+        server.serve_forever()
+
+
+def _option(home: pathlib.Path | None) -> str:
+    return f" --home {shlex.quote(str(home))}" if home else ""
+
+
+def _page(home: Home, **wanted: Any) -> Page:
+    from fuzzfarm.reports.pages.facts import Facts
+    from fuzzfarm.reports.pages.page import Page, Wanted
+
+    return Page(Facts(home), discover(), Wanted(**wanted))
+
+
+def _of_run(home: Home, run: Run, form: str, option: str) -> str:
+    stored: dict[str, Crash] = {}
+    for item in crashes(home):
+        if isinstance(item, Problem):
+            run.problems.append(str(item))
+        else:
+            stored[item.id] = item
+    return markdown(run, stored, option) if form == "markdown" else as_json(run, stored)
 
 
 @reports.command("bench")

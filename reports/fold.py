@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 import types
 import typing
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.runs.events import (
     Compared,
@@ -78,11 +79,17 @@ class Run:
         return (self.last_s or 0.0) - (self.first_s or 0.0)
 
 
-def fold(name: str, lines: Iterable[bytes]) -> Run:
-    """The run `name` as told by the lines of its journal, each with its newline."""
+_hints = functools.cache(typing.get_type_hints)
+
+
+def fold(name: str, lines: Iterable[bytes], hear: Callable[[Said], object] = id) -> Run:
+    """The run `name` as told by the lines of its journal, each with its newline; no bytes stand for
+    one that was left out. `hear` gets each event."""
     run = Run(name)
     number = 0
     for number, line in enumerate(lines, 1):
+        if not line:
+            continue
         try:
             said = _event(line)
         except (ValueError, RecursionError) as error:
@@ -90,6 +97,7 @@ def fold(name: str, lines: Iterable[bytes]) -> Run:
             run.problems.append(f"line {number} is no event{cut}: {error}")
         else:
             _hear(run, said, number)
+            hear(said)
     if number == 0:
         run.problems.append("the journal is empty")
     elif run.started is None:
@@ -102,7 +110,7 @@ def fold(name: str, lines: Iterable[bytes]) -> Run:
 def _event(line: bytes) -> Said:
     said = from_json(line.decode("utf-8"))  # UnicodeDecodeError is a ValueError
     for where, value in (("its envelope", said), (type(said.event).__name__, said.event)):
-        for field, hint in typing.get_type_hints(type(value)).items():
+        for field, hint in _hints(type(value)).items():
             if value is said and field == "event":
                 continue
             if not _fits(getattr(value, field), hint):
@@ -117,7 +125,7 @@ def _fits(value: object, hint: object) -> bool:
         return isinstance(value, tuple) and all(isinstance(item, str) for item in value)
     if hint in (int, float):
         wanted = (int,) if hint is int else (int, float)
-        return isinstance(value, wanted) and not isinstance(value, bool)
+        return type(value) in wanted and abs(typing.cast(float, value)) < 1e19  # nor NaN
     return isinstance(value, hint) if isinstance(hint, type) else False
 
 

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import collections
 import difflib
 import pathlib
+import re
 
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.runs.events import from_json
 from fuzzfarm.harness.runs.journal import NAME
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.targets.errors import FarmError
+
+_FREQUENT = re.compile(rb'"job": "([^"]*)", "event": "(?:(Progress)|InputKept)"')
 
 
 def read(home: Home, name: str | None) -> Run:
@@ -30,6 +34,26 @@ def read(home: Home, name: str | None) -> Run:
 def journals(home: Home) -> dict[str, pathlib.Path]:
     """Name of each run of a home → its journal."""
     return {path.parent.name: path for path in home.runs.glob(f"*/{NAME}")}
+
+
+def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
+    """The lines of a journal, empty for kept inputs and for all but so many of each job's reports
+    of progress, of which the last one stays. OSError."""
+    if not journal.is_file():  # a pipe would be waited for
+        raise OSError(0, "it is no file")
+    with journal.open("rb") as file:
+        lines = file.readlines()
+    kept, reports = lines.copy(), collections.defaultdict(list)
+    for at, line in enumerate(lines):
+        if line.endswith(b"}\n") and (found := _FREQUENT.search(line, 0, 2000)):
+            kept[at] = b""
+            if found[2]:
+                reports[found[1]].append(at)
+    for own in reports.values():
+        for part in range(1, points + 1):
+            at = own[(len(own) - 1) * part**2 // points**2]  # most happens early
+            kept[at] = lines[at]
+    return kept
 
 
 def _latest(journals: dict[str, pathlib.Path]) -> str:

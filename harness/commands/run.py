@@ -68,6 +68,7 @@ LEAST_S = 3.0
 @click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
+@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
 def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     selections: tuple[str, ...],
     suites: tuple[str, ...],
@@ -86,6 +87,7 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     as_json: bool,
     junit: pathlib.Path | None,
     fail_on: str,
+    metrics_port: int | None,
 ) -> int:
     """Run the selected checks: TARGET[:CHECK][@SUBJECT[==VERSION]], globs allowed.
 
@@ -96,8 +98,7 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     _must_be_sizes(scale, executions)
     _budget_s(minutes, seconds, endless=True)  # what is wrong is told before anything is made
     number = _seed(seed)
-    if parallel is None:
-        parallel = max(1, len(os.sched_getaffinity(0)))
+    parallel = max(1, len(os.sched_getaffinity(0))) if parallel is None else parallel
     if parallel < 1:
         raise FarmError(f"--jobs {parallel}: give a number of workers from 1 up")
     for folder in seeds:
@@ -127,7 +128,7 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
         executions=executions,
         fail_on=_kinds(fail_on),
     )
-    return carry_out(store, jobs, options, sinks(as_json, junit))
+    return carry_out(store, jobs, options, sinks(as_json, junit) + _metrics(metrics_port))
 
 
 def sinks(
@@ -218,6 +219,17 @@ def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str,
         f"pytest:tests@suite://{text}" if text in suites or is_path(text) else text
         for text in (*selections, *suites)
     )
+
+
+def _metrics(port: int | None) -> list[Callable[[], Sink]]:
+    """The listener for Prometheus, if one is wanted; it has its port before any worker starts."""
+    if port is None:
+        return []
+    from fuzzfarm.harness.runs.metrics import Metrics
+
+    metrics = Metrics()
+    metrics.serve(port)
+    return [lambda: metrics]
 
 
 def _junit(path: pathlib.Path) -> Sink:

@@ -29,7 +29,14 @@ from fuzzfarm.harness.failures.frames import (
     test_of,
 )
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.failures.statement import literal, operand, raises, shape, surroundings
+from fuzzfarm.harness.failures.statement import (
+    first_choice,
+    literal,
+    operand,
+    raises,
+    shape,
+    surroundings,
+)
 
 VERSION = 7
 """Changes whenever the same failure would get another fingerprint than before."""
@@ -55,7 +62,7 @@ _EDGES = " :,;-.="
 _UNKNOWN_NAME = re.compile(r"name '(\w+)' is not defined")
 SYNTAX = ("SyntaxError", "IndentationError", "TabError")
 _NOT_COMPILED = re.compile(r"\(([^()]+)\.py, line \d+\)$")
-_NOT_SET = re.compile(r"\w+ assignment index|(?:'\w+' object does not support )item assignment")
+_NOT_SET = re.compile(r"\w+ assignment index|'\w+' object does not support item assignment")
 _TEMPLATE = re.compile(rf"(?:(?!{_VALUE}).)*")
 
 
@@ -175,12 +182,15 @@ def _of_statement(
     unknown = _UNKNOWN_NAME.match(link.message) if link.type == "NameError" else None
     if unknown:
         return dataclasses.replace(found, place=module, detail=unknown[1])
-    if version > 6 and (refused := _NOT_SET.search(link.message)):
+    if version > 6 and (refused := _NOT_SET.match(link.message)):
         # Few statements of a module fail so, and these are soon moved into a helper.
         return dataclasses.replace(found, place=module, detail=refused[0])
+    statement = first_choice(statement) if version > 6 else statement
     what = shape(statement)
     if what.is_telling:
-        return dataclasses.replace(found, place=module, detail=what.text)
+        # Which of several look-ups in a row has failed, only marks tell.
+        text = re.sub(r"(\[_\])+$", "[_]", what.text) if version > 6 and what.names else what.text
+        return dataclasses.replace(found, place=module, detail=text)
     around = surroundings(operand(inner.source, statement) if version > 6 else inner.source)
     detail = f"{what.text} in {around.text}" if around.text not in ("", what.text) else what.text
     return dataclasses.replace(found, place=module if around.names else function, detail=detail)

@@ -245,6 +245,15 @@ def surroundings(source: str) -> Shape:
     return Shape(text[:MAX_SHAPE], writer.names, writer.steps)
 
 
+def first_choice(statement: str) -> str:
+    """The statement; of a condition that fails as a whole, what stands before its first `or`."""
+    tree = parsed(statement.strip()[:MAX_STATEMENT])
+    match tree and _failing_part(tree):
+        case ast.BoolOp(op=ast.Or(), values=[first, *_]):
+            return first_choice(ast.unparse(first))
+    return statement
+
+
 def operand(source: str, statement: str) -> str:
     """The operand of `and` and `or` in a line that has the statement in it; else the line."""
     line, part = (parsed(text.strip()[:MAX_STATEMENT]) for text in (source, statement))

@@ -60,7 +60,7 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     if is_bytes:
         return (preview(rows.split(crash.data)[-1]),)
     program, _, rest = crash.example.failure.text.partition("\n\n")
-    lines = program.splitlines() if rest else []
+    lines = [line for line in program.splitlines() if rest and not line.startswith("# at ")]
     return tuple(line.rstrip()[: 2 * MOST_LETTERS] for line in lines[-MOST_LINES:])
 
 

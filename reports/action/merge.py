@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.outcome import SHRUNK
-from fuzzfarm.reports.action import github
+from fuzzfarm.reports.action import github, history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
@@ -38,6 +38,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     asked.kept.mkdir(parents=True, exist_ok=True)
     place = str(asked.kept / "corpus")
     unkept, _ = follow("fuzz", "corpus", "push", place, "--home", str(home.root))
+    history.write_pages(asked, home)
     links = github.links(environment, ARTIFACT)
     code = table.exit_code(results) or unread or unkept or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)

@@ -22,6 +22,7 @@ from fuzzfarm.harness.outcome import SHRUNK
 from fuzzfarm.harness.runs.events import RunFinished, from_json
 from fuzzfarm.harness.runs.summary import Heard, summary
 from fuzzfarm.harness.runs.tally import together
+from fuzzfarm.reports.action import history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
@@ -54,12 +55,13 @@ def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
     os.environ.setdefault(FILES, str(asked.shown / "files"))  # what suites make is uploaded, too
     before = _digest(asked.kept)
     corpus = _restore(asked, environment)
-    code, told, finished = _run(asked, home)
+    earlier = set(journals(home))
+    code, told, finished = _run(asked, home, earlier)
     if finished is not None and finished.fixed_crashes:
         # One replay says that a bug seems to be gone; an issue is closed after several.
         follow("triage", "verify", *finished.fixed_crashes, "--home", str(home.root))
     unkept = keep(asked, home) if asked.mode == "hunt" else 0
-    _export(asked, home)
+    _export(asked, home, earlier)
     code = code or unkept
     if code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
@@ -87,8 +89,9 @@ def _tell(came: Pulled) -> None:
         sys.stderr.write(f"{line}\n")
 
 
-def _run(asked: Asked, home: Home) -> tuple[int, str, RunFinished | None]:
-    """Exit code of the hunt or gate, its summary, and its last word."""
+def _run(asked: Asked, home: Home, earlier: set[str]) -> tuple[int, str, RunFinished | None]:
+    """Exit code of the hunt or gate, its summary, and its last word. `earlier` are the runs of
+    other nights."""
     junit = ("--junit", str(asked.shown / "junit.xml"), "--home", str(home.root))
     if asked.mode == "gate":
         code, last = follow("fuzz", "gate", *asked.select, *junit)
@@ -96,7 +99,7 @@ def _run(asked: Asked, home: Home) -> tuple[int, str, RunFinished | None]:
     else:
         budget = () if asked.minutes is None else ("--minutes", f"{asked.minutes:g}")
         code, last = follow("fuzz", "run", *asked.select, *budget, "--yes", *junit)
-    found = journals(home)
+    found = {name: path for name, path in journals(home).items() if name not in earlier}
     if not found:
         return code, last, None
     heard, finished = _heard(found[max(found)])
@@ -124,6 +127,7 @@ def keep(asked: Asked, home: Home) -> int:
         code, _ = follow("fuzz", "corpus", "push", _place(asked), "--home", str(home.root))
     shutil.rmtree(asked.kept / "crashes", ignore_errors=True)
     shutil.copytree(home.crashes, asked.kept / "crashes")
+    history.keep(asked, home)
     return code
 
 
@@ -131,9 +135,13 @@ def _place(asked: Asked) -> str:
     return str(asked.kept / "corpus") if asked.corpus in BY_US else asked.corpus
 
 
-def _export(asked: Asked, home: Home) -> None:
+def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
     """Write what people and programs read: crashes, and the journal of the run."""
+    if asked.mode == "hunt":
+        history.write_pages(asked, home)
     for name, journal in journals(home).items():
+        if name in earlier:
+            continue
         folder = Home(asked.shown / "home").run(name)
         folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(journal, folder)

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Frame
-from fuzzfarm.harness.failures.statement import parsed, raises, shape
+from fuzzfarm.harness.failures.statement import parsed, shape
 
 _SIGNS: Final = tuple(
     (re.compile(error), steps)
@@ -22,7 +22,15 @@ _SIGNS: Final = tuple(
         (r"KeyError: (\S*).*", r"[\1] [_] pop() remove()"),
         (r".*pop (?:from|index).*", "pop() popleft()"),
         (r".*(?:assignment index out of range|support item assignment)", "[]="),
-        (r"IndexError: .*|.* not subscriptable|.* indices must be .*", "[]"),
+        (r".*slice indices must be .*", "[:]"),
+        (r"IndexError: .*|.* not subscriptable|.* indices must be .*", "[] [:]"),
+        (r".*unhashable type.*", "in [_] []= add() get() setdefault() set() hash()"),
+        (r".* object is not iterable", "list() tuple() set() sorted() enumerate() zip() extend()"),
+        (r".*expected string or bytes-like.*", "match() search() fullmatch() sub() findall()"),
+        (r".*bytes? must be in range.*", "bytes() bytearray() append() []="),
+        (r"OverflowError: .*(?:too big to convert|to unsigned)", "to_bytes()"),
+        (r".*not (?:all arguments converted|enough arguments for format).*", "%"),
+        (r"UnboundLocalError: .*variable '(\w+)'.*", r"\1"),
         (r"ZeroDivisionError: .*", "/ // % divmod()"),
         (r".*unsupported operand type\(s\) for ([^\s:=]+).*", r"\1"),
         (r".*can only concatenate .*|.*can't concat .*", "+"),
@@ -80,7 +88,11 @@ def _part(source: str, steps: Sequence[str]) -> str:
 
 def _fitting(source: str, steps: Sequence[str]) -> list[str]:
     """The parts of a line that are the likeliest step which it has."""
-    tree = None if raises(source) else parsed(source)
+    tree = parsed(source)
+    if isinstance(tree, ast.Raise):
+        # A look-up within the message may fail before another error is raised.
+        is_other = "[_]" in steps and isinstance(tree.exc, ast.Call) and "KeyError" not in source
+        tree = tree if is_other else None
     nodes = [] if tree is None else list(_in_order(tree))
     each = ([ast.unparse(node) for node in nodes if step in _steps(node)] for step in steps)
     return next(filter(None, each), [])
@@ -107,6 +119,10 @@ def _steps(node: ast.AST) -> tuple[str, ...]:
             return f"{name}()", "()", "A()" if name[0].isupper() else "()"
         case ast.Attribute(attr=name):
             return (f".{name}",)
+        case ast.Name(id=name, ctx=ast.Load()):
+            return (name,)
+        case ast.Subscript(slice=ast.Slice()):  # which is never out of range
+            return ("[:]",)
         case ast.Subscript(slice=key, ctx=use):
             told = repr(key.value) if isinstance(key, ast.Constant) else "_"
             return "[]", f"[{told}]", "[]=" if isinstance(use, ast.Store) else "[]"

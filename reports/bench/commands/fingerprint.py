@@ -24,7 +24,7 @@ from fuzzfarm.reports.bench.fingerprints.simple_rules import RULES
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.triage.tracebacks.text import read
 
-GOAL = 0.90
+GOAL = 0.93
 """Pairwise F1 that our fingerprint is to reach."""
 OURS = "ours, from text"
 LIVE = "ours, live"

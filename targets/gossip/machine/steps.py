@@ -11,6 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 from fuzzfarm.targets.gossip.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.machine.promises import WATCHED
+from fuzzfarm.targets.world.marks import mark
 
 PLACES = st.integers(0, 4)
 KEYS = st.sampled_from(WATCHED)
@@ -33,7 +34,9 @@ class Mishaps(RuleBasedStateMachine):
 
     def place(self, number: int) -> Place:
         """One of the nodes."""
-        return self.cluster.places[number % len(self.cluster.places)]
+        found = self.cluster.places[number % len(self.cluster.places)]
+        mark(found.name, self.cluster.world.loop.time())
+        return found
 
     def target(self, one: int, other: int) -> int:
         """The number of a node that is another one than the first."""

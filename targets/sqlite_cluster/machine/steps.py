@@ -10,6 +10,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import Cluster
 from fuzzfarm.targets.world.hosts import Host
+from fuzzfarm.targets.world.marks import mark
 
 HOSTS = st.integers(0, 4)
 LONG_S = 30.0
@@ -30,12 +31,16 @@ class Steps(RuleBasedStateMachine):
 
     def host(self, number: int) -> Host:
         """One of the nodes."""
-        return self.cluster.hosts[number % len(self.cluster.hosts)]
+        return self._one_of(self.cluster.hosts, number)
 
     def leader(self, number: int) -> Host:
         """One of those that take writes, or any node when there is none."""
-        found = self.cluster.primaries
-        return found[number % len(found)] if found else self.host(number)
+        return self._one_of(self.cluster.primaries or self.cluster.hosts, number)
+
+    def _one_of(self, hosts: list[Host], number: int) -> Host:
+        found = hosts[number % len(hosts)]
+        mark(found.name, self.cluster.world.loop.time())
+        return found
 
     @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, LONG_S)))
     def wait(self, seconds: float) -> None:

@@ -1,0 +1,57 @@
+"""The numbers of a run for Prometheus, on loopback."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from prometheus_client import CollectorRegistry, Metric, start_http_server
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
+
+from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
+from fuzzfarm.targets.errors import FarmError
+
+_OF_JOBS: Final = {
+    "executions": (CounterMetricFamily, "executions", "Inputs that were tried."),
+    "active_s": (CounterMetricFamily, "active_seconds", "Time in which it had a worker."),
+    "edges": (GaugeMetricFamily, "branches", "Branches that were reached."),
+    "features": (GaugeMetricFamily, "features", "Branches with their counts."),
+    "corpus": (GaugeMetricFamily, "corpus_inputs", "Inputs that are kept."),
+    "crashes": (GaugeMetricFamily, "crashes", "Distinct crashes in this run."),
+    "slowest_s": (GaugeMetricFamily, "slowest_seconds", "CPU time of the slowest execution."),
+}
+"""Field of an event → kind, name and help of its metric."""
+
+
+class Metrics:
+    """A listener to a run that is a collector of Prometheus's client."""
+
+    def __init__(self) -> None:
+        self._jobs: dict[str, Progress | JobFinished] = {}
+        self._new: set[str] = set()
+
+    def hear(self, said: Said) -> None:
+        """Take one event."""
+        if isinstance(said.event, Progress | JobFinished):
+            self._jobs[said.job or ""] = said.event
+        elif isinstance(said.event, CrashFound) and said.event.new and said.event.failed_again:
+            self._new.add(said.event.crash)
+
+    def collect(self) -> Iterator[Metric]:
+        """The metrics; their label is `check`, as Prometheus has a `job` of its own."""
+        jobs = self._jobs.copy()  # another thread hears
+        yield GaugeMetricFamily("fuzzfarm_new_crashes", "Crashes not known before.", len(self._new))
+        for field, (kind, name, text) in _OF_JOBS.items():
+            family: Any = kind(f"fuzzfarm_{name}", text, labels=["check"])
+            for job, event in jobs.items():
+                family.add_metric([job], getattr(event, field))
+            yield family
+
+    def serve(self, port: int) -> None:
+        """Answer at a port of 127.0.0.1 until this process ends. FarmError when it is taken."""
+        registry = CollectorRegistry()
+        registry.register(self)
+        try:
+            start_http_server(port, "127.0.0.1", registry)
+        except OSError as error:
+            raise FarmError(f"--metrics-port {port}: {error.strerror}; choose another") from error

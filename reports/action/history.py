@@ -1,0 +1,34 @@
+"""The page that a night uploads, and the journals of earlier nights that it is made of."""
+
+from __future__ import annotations
+
+import shutil
+from typing import Final
+
+from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.command import follow
+from fuzzfarm.reports.journals import journals, thinned
+from fuzzfarm.reports.pages.facts import POINTS
+
+RUNS: Final = 90
+"""Journals that outlive a machine, the latest."""
+
+
+def keep(asked: Asked, home: Home) -> None:
+    """Put the journals aside for the next night; only the last one keeps its curves."""
+    kept = Home(asked.kept)
+    shutil.rmtree(kept.runs, ignore_errors=True)
+    for age, (name, journal) in enumerate(sorted(journals(home).items(), reverse=True)[:RUNS]):
+        kept.run(name).mkdir(parents=True)
+        (kept.run(name) / journal.name).write_bytes(
+            b"".join(thinned(journal, 1 if age else POINTS))
+        )
+
+
+def write_pages(asked: Asked, home: Home) -> None:
+    """Write `index.html`, and `public/index.html` without sensitive crashes."""
+    for folder, options in ((asked.shown, ()), (asked.shown / "public", ("--public",))):
+        folder.mkdir(parents=True, exist_ok=True)
+        where = ("--home", str(home.root), "--output", str(folder / "index.html"))
+        follow("reports", "build", "--format", "html", *where, *options)

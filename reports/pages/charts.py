@@ -1,0 +1,68 @@
+"""Charts as SVG, drawn by pygal; colours and fonts are those of the page. Pure."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import pygal
+from markupsafe import Markup
+
+Points = Sequence[tuple[float, float]]
+_PLAIN: Final[dict[str, Any]] = {
+    **{"js": [], "css": [], "show_legend": False, "truncate_label": -1},
+    **{"width": 360, "height": 190, "margin": 6, "margin_right": 16},
+}
+_UNSEEN: Final = re.compile(r"<(desc|title)\b.*?</\1>|(?<=\.\d)\d+(?=[^<>]*>)")
+"""What pygal writes for its scripts, and digits of coordinates that no screen shows."""
+
+
+def short(number: float) -> str:
+    """A number in few letters, such as `1.2M`."""
+    for size, letter in ((1e9, "G"), (1e6, "M"), (1e3, "k")):
+        if number >= size:
+            return f"{number / size:.3g}{letter}"
+    return f"{number:.3g}"
+
+
+def curves(lines: Sequence[Points], marks: Points, told: str, *, by_powers: bool) -> Markup:
+    """Lines from the origin, with rings at the `marks`; `told` is read out in its place.
+    `by_powers`: each step to the right is ten times as much."""
+    if by_powers:
+        *lines, marks = ([(math.log10(max(x, 1)), y) for x, y in it] for it in (*lines, marks))
+    xs, ys = (_ticks(max((it[at] for line in lines for it in line), default=0)) for at in (0, 1))
+    if by_powers:
+        xs = [tick | {"label": short(10 ** tick["value"])} for tick in xs]
+    spans = {"xrange": (0, xs[-1]["value"]), "range": (0, ys[-1]["value"])}
+    chart = pygal.XY(**_PLAIN, **spans, x_labels=xs, y_labels=ys, show_dots=False)
+    for line in lines:
+        chart.add("", [(0, 0), *line])
+    chart.add("", [*marks], stroke=False, show_dots=True, dots_size=3.5)
+    return _drawn(chart, told)
+
+
+def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], told: str) -> Markup:
+    """A stack of the `parts` above each label; a few of the labels are shown."""
+    ys = _ticks(max(map(sum, zip(*parts.values(), strict=True))))
+    chart = pygal.StackedBar(**_PLAIN, range=(0, ys[-1]["value"]), y_labels=ys)
+    every = math.ceil(len(labels) / 6)
+    chart.x_labels = ["" if (len(labels) - 1 - at) % every else it for at, it in enumerate(labels)]
+    for name, values in parts.items():
+        chart.add(name, [value or None for value in values])
+    return _drawn(chart, told)
+
+
+def _ticks(most: float) -> list[dict[str, Any]]:
+    """Round numbers from 0 to `most` or a little beyond."""
+    most = max(most, 2)
+    power = max(10 ** math.floor(math.log10(most / 5)), 1)
+    step = next(power * times for times in (1, 2, 5, 10) if 5 * power * times >= most)
+    return [{"value": it, "label": short(it)} for it in range(0, math.ceil(most) + step, step)]
+
+
+def _drawn(chart: Any, told: str) -> Markup:
+    drawing = _UNSEEN.sub("", chart.render(is_unicode=True).partition("</defs>")[2])
+    head = Markup('<svg viewBox="0 0 {width} {height}" role="img" aria-label="{0}">')
+    return head.format(told, **_PLAIN) + Markup(drawing)

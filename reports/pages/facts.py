@@ -1,0 +1,113 @@
+"""What a page is made of, read from a home; a file that has not changed is not read again."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import pathlib
+from collections.abc import Callable
+from typing import Any, Final, TypeVar, cast
+
+from fuzzfarm.harness.crashes import folder
+from fuzzfarm.harness.crashes.crash import Crash, merge
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
+from fuzzfarm.reports.fold import Run, fold
+from fuzzfarm.reports.journals import journals, thinned
+
+POINTS: Final = 60
+"""Points of the curve of a job, at most."""
+T = TypeVar("T")
+
+
+@dataclasses.dataclass(slots=True)
+class Curve:
+    """The course of one job."""
+
+    points: list[Progress | JobFinished] = dataclasses.field(default_factory=list)
+    finds: set[int] = dataclasses.field(default_factory=set)
+    """Indexes of the points before which a crash was found."""
+
+
+class Facts:
+    """The crashes and runs of a home. `problems` has a line for what could not be read."""
+
+    def __init__(self, home: Home) -> None:
+        self.home = home
+        self.problems: dict[pathlib.Path, list[str]] = {}
+        self._kept: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
+
+    def crashes(self) -> list[Crash]:
+        """All crashes that can be read."""
+        found: dict[str, Crash] = {}
+        told = self.problems[self.home.crashes] = []
+        try:
+            places = sorted(
+                it for it in self.home.crashes.iterdir() if it.name.startswith("crash-")
+            )
+        except OSError as error:
+            told.append(f"the folder crashes cannot be read: {error.strerror}")
+            return []
+        for place in places:
+            one = self._cached(place, folder.read)
+            if isinstance(one, Crash):
+                found[one.id] = merge(found[one.id], one) if one.id in found else one
+            elif one is not None:
+                told.append(f"{one.id} cannot be read: {one.reason}")
+        return [*found.values()]
+
+    def runs(self) -> list[Run]:
+        """All runs without their course, the oldest first."""
+        found = [self._cached(path, _brief) for path in journals(self.home).values()]
+        found.sort(key=lambda run: (run.first_s or 0.0, run.name))
+        # That a run has no end yet is told beside it.
+        lines = (
+            (run, line) for run in found for line in run.problems if "no RunFinished" not in line
+        )
+        self.problems[self.home.runs] = [f"run {run.name}: {line}" for run, line in lines]
+        return found
+
+    def curves(self, run: Run) -> dict[str, Curve]:
+        """Job → its course in a run."""
+        return self._cached(self.home.run(run.name) / "events.jsonl", _curves)
+
+    def _cached(self, path: pathlib.Path, read: Callable[[pathlib.Path], T]) -> T:
+        now = stamp(path)
+        if now is None or self._kept.get((path, read), (None,))[0] != now:
+            self._kept[path, read] = now, read(path)
+        return cast(T, self._kept[path, read][1])
+
+
+def stamp(path: pathlib.Path) -> tuple[int, int] | None:
+    """What changes with a file, or with the names in a folder; None: it is not there."""
+    try:
+        status = path.stat()
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size
+
+
+def folded(path: pathlib.Path, points: int, hear: Callable[[Said], object] = id) -> Run:
+    """The run of a journal, with so many points of each job's course."""
+    try:
+        return fold(path.parent.name, thinned(path, points), hear)
+    except OSError as error:
+        return Run(path.parent.name, problems=[f"it cannot be read: {error.strerror}"])
+
+
+def _brief(path: pathlib.Path) -> Run:
+    return folded(path, 1)
+
+
+def _curves(path: pathlib.Path) -> dict[str, Curve]:
+    found = collections.defaultdict[str, Curve](Curve)
+
+    def hear(said: Said) -> None:
+        curve = found[said.job or ""]
+        if isinstance(said.event, Progress | JobFinished):
+            curve.points.append(said.event)
+        elif isinstance(said.event, CrashFound):
+            curve.finds.add(len(curve.points))
+
+    folded(path, POINTS, hear)
+    return found

@@ -1,0 +1,196 @@
+"""The page: the same facts give the same bytes, and no home makes it larger than `MOST_BYTES`.
+
+All of its HTML comes from templates, which escape what subjects said. Rows and folds of bugs are
+compressed within it, and its script shows those that are asked for.
+"""
+
+from __future__ import annotations
+
+import base64
+import collections
+import dataclasses
+import hashlib
+import json
+import pathlib
+import zlib
+from collections.abc import Sequence
+from typing import Any, Final
+
+import jinja2
+from markupsafe import Markup
+
+from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.runs.summary import counted
+from fuzzfarm.harness.runs.telling import preview
+from fuzzfarm.reports.fold import Run
+from fuzzfarm.reports.pages import charts, runs
+from fuzzfarm.reports.pages.bugs import URGENCY, Bug, place
+from fuzzfarm.reports.pages.facts import Facts
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.registry import Registry
+from fuzzfarm.triage.decisions import accepted_of
+from fuzzfarm.triage.github import sensitive
+from fuzzfarm.triage.text import moment, safe
+
+MOST_BYTES: Final = 1_490_000
+RUNS_BYTES: Final = 500_000
+"""Part of it that targets, suites and history may take."""
+FIRST_ROWS: Final = 25
+"""Rows that are shown at first, and without the script."""
+_FOLDER: Final = pathlib.Path(__file__).with_name("templates")
+
+
+def cut(text: str, most: int = 300) -> Markup:
+    """Anybody's text as HTML of about so many letters: none of them hidden, none that turns others
+    round."""
+    shown = safe(text[: most + 1], keep="\n")
+    return Markup.escape(shown if len(shown) <= most else f"{shown[:most]}…")
+
+
+_TEMPLATES: Final = jinja2.Environment(
+    loader=jinja2.FileSystemLoader(_FOLDER),
+    autoescape=True,
+    undefined=jinja2.StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+    finalize=lambda value: cut(value) if type(value) is str else value,
+)
+_TEMPLATES.filters.update(cut=cut, moment=moment, place=place, preview=preview, counted=counted)
+_TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="{:.0%}".format)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Wanted:
+    """What a page is to be. `option` ends its commands: ` --home DIR`, or nothing."""
+
+    option: str = ""
+    run: str | None = None
+    """Name of the only run that it shows; None: the latest of each job."""
+    public: bool = False
+    """Whether it leaves out the crashes that are never filed in public."""
+    live: bool = False
+
+
+class Page:
+    """The page of a home, whose parts can be made again when the home has changed."""
+
+    def __init__(self, facts: Facts, registry: Registry, wanted: Wanted) -> None:
+        self._facts, self._registry, self._wanted = facts, registry, wanted
+        self._macros: Any = _TEMPLATES.get_template("bug.html").module
+        self._bugs: list[Bug] = []
+        self._runs: list[Run] = []
+        self._drawn: dict[Bug, tuple[dict[str, object], str]] = {}
+        """Row and fold of each bug."""
+        self._withheld = 0
+        self._rulings: list[str] = []
+        """Why rulings could not be read."""
+
+    def whole(self) -> str:
+        """The HTML of the page."""
+        self.read_bugs()
+        script = (_FOLDER / "page.js").read_text(encoding="utf-8")
+        parts = {
+            "runs": self.runs(),
+            "summary": self.summary(),
+            "first": [self._drawn[bug][0]["html"] for bug in self._bugs[:FIRST_ROWS]],
+            "style": Markup((_FOLDER / "page.css").read_text(encoding="utf-8")),
+            "script": Markup(script),
+            "digest": base64.b64encode(hashlib.sha256(script.encode()).digest()).decode(),
+            "wanted": self._wanted,
+            "states": URGENCY,
+            "step": FIRST_ROWS,
+        }
+        room = MOST_BYTES - len(_rendered("page.html", **parts, packed={}).encode())
+        return _rendered("page.html", **parts, packed=self.packed(room))
+
+    def read_bugs(self) -> None:
+        """Read the crashes again, the most urgent first."""
+        wanted, crashes = self._wanted, self._facts.crashes()
+        if wanted.run is not None:
+            crashes = [it for it in crashes if wanted.run in (r.partition(AS)[0] for r in it.runs)]
+        shown = [
+            it for it in crashes if not (wanted.public and sensitive.reason(it, self._registry))
+        ]
+        self._withheld = len(crashes) - len(shown)
+        known, reasons = (
+            {(id(it.crash), it.accepted): it for it in self._bugs},
+            self._reasons(shown),
+        )
+        each = ((crash, reasons.get(crash.id)) for crash in shown)
+        self._bugs = [known.get((id(it), why)) or Bug(it, why, wanted.option) for it, why in each]
+        self._bugs.sort(key=lambda bug: (bug.rank, -bug.crash.first_s, bug.crash.id))
+        self._drawn = {bug: self._drawn.get(bug) or self._draw(bug) for bug in self._bugs}
+
+    def packed(self, room_bytes: int = MOST_BYTES) -> dict[str, object]:
+        """Rows and folds of as many bugs as fit, and the number of all."""
+        rows = _packed([row for row, _ in self._drawn.values()], room_bytes * 2 // 3)
+        folds = _packed([fold for _, fold in self._drawn.values()], room_bytes - len(rows))
+        return {"rows": rows, "folds": folds, "count": len(self._bugs)}
+
+    def runs(self) -> Markup:
+        """The HTML of targets, suites and history, from the journals as they are now."""
+        self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
+        jobs, most = runs.latest(self._runs), 32
+        days = runs.days(self._runs, [bug.crash for bug in self._bugs])
+        parts = {
+            "targets": runs.targets(jobs),
+            "figures": lambda own: runs.figures(own, self._facts),
+            "suites": sorted(runs.suites(jobs, self._registry), key=lambda it: not it[1].failures),
+            "crashes": {bug.crash.fingerprint: bug.crash for bug in self._bugs},
+            "days": days,
+            "history": [*runs.history(days)] if len(days) > 1 else [],
+            "runs": self._runs,
+            "wanted": self._wanted,
+        }
+        while len((html := _rendered("runs.html", **parts, most=most)).encode()) > RUNS_BYTES:
+            most //= 2
+        return html
+
+    def summary(self) -> Markup:
+        """The HTML of the figures at the top, and of what could not be read."""
+        totals = [job.totals for run in self._runs for job in run.jobs.values() if job.totals]
+        return _rendered(
+            "summary.html",
+            states=collections.Counter(bug.state for bug in self._bugs),
+            executions=sum(it.executions for it in totals),
+            runs=self._runs,
+            refused=sum(bool(one.job.refused) for one in runs.latest(self._runs)),
+            withheld=self._withheld,
+            problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
+        )
+
+    def _reasons(self, crashes: Sequence[Crash]) -> dict[str, str]:
+        try:
+            self._rulings = []
+            return {name: it.reason for name, it in accepted_of(crashes).items()}
+        except FarmError as error:
+            self._rulings = [str(error)]
+            return {}
+
+    def _draw(self, bug: Bug) -> tuple[dict[str, object], str]:
+        crash = bug.crash
+        row = {
+            "ids": [crash.id, *(it[:18] for it in crash.aliases[:8])],
+            "target": safe(crash.target[:40]),
+            "state": bug.state,
+            "rank": bug.rank,
+            "title": crash.title[:40].lower(),
+            "size": len(crash.data),
+            "since": int(crash.first_s),
+            "seen": crash.count,
+            "html": self._macros.row(bug),
+        }
+        return row, self._macros.fold(bug)
+
+
+def _rendered(name: str, **parts: object) -> Markup:
+    return Markup(_TEMPLATES.get_template(name).render(parts))
+
+
+def _packed(items: Sequence[object], room_bytes: int) -> str:
+    """The first items that fit, as compressed JSON in base64."""
+    while True:
+        text = base64.b64encode(zlib.compress(json.dumps(items).encode())).decode()
+        if len(text) <= room_bytes or not items:
+            return text
+        items = items[: max(int(0.97 * len(items) * room_bytes / len(text)), 0)]

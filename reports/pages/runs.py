@@ -1,0 +1,126 @@
+"""Runs as a page shows them: the latest course of each target, suites, and day after day."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import operator
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from markupsafe import Markup
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.runs.events import SuiteTestFinished
+from fuzzfarm.reports.fold import Job, Run
+from fuzzfarm.reports.pages import charts
+from fuzzfarm.reports.pages.facts import Curve, Facts
+from fuzzfarm.targets.registry import Registry
+from fuzzfarm.triage.text import moment
+
+COLOURS: Final = 8
+"""Jobs of one target that get a line, those that had most time."""
+MOST_DAYS: Final = 60
+_AXES: Final = {
+    "Branches reached, by seconds of work": ("active_s", "edges"),
+    "Discoveries, by executions": ("executions", "features"),
+    "Inputs in the corpus, by seconds of work": ("active_s", "corpus"),
+}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Latest:
+    """A job in the last run that had it."""
+
+    run: Run
+    job: Job
+
+    @property
+    def active_s(self) -> float:
+        """Seconds that it worked."""
+        return self.job.totals.active_s if self.job.totals else 0.0
+
+
+def latest(runs: Sequence[Run]) -> list[Latest]:
+    """Each job once; one that had no turn does not hide what it did before."""
+    found: dict[str, Latest] = {}
+    for run in runs:
+        for name, job in run.jobs.items():
+            if job.totals or job.refused or name not in found:
+                found[name] = Latest(run, job)
+    return [found[name] for name in sorted(found)]
+
+
+def targets(jobs: Sequence[Latest]) -> dict[str, list[Latest]]:
+    """Target → its jobs but suites, those with most time first."""
+    found = collections.defaultdict(list)
+    for one in jobs:
+        if one.job.refused or not one.job.tests or (one.job.totals and one.job.totals.edges):
+            found[one.job.name.partition(":")[0]].append(one)
+    return {name: sorted(own, key=lambda one: -one.active_s) for name, own in found.items()}
+
+
+def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]]:
+    """Captions and charts of the jobs of one target."""
+    curves = [facts.curves(one.run).get(one.job.name, Curve()) for one in jobs[:COLOURS]]
+    for caption, fields in _AXES.items():
+        lines = [[*map(operator.attrgetter(*fields), curve.points)] for curve in curves]
+        pairs = zip(lines, curves, strict=True)
+        marks = [line[at] for line, curve in pairs for at in sorted(curve.finds) if at < len(line)]
+        if any(height for line in lines for _, height in line):
+            told = f"{caption}; the table has the last values"
+            yield caption, charts.curves(lines, marks, told, by_powers="executions" in fields)
+
+
+def suites(
+    jobs: Sequence[Latest], registry: Registry
+) -> Iterator[tuple[Latest, SuiteTestFinished, str]]:
+    """Each scenario or test, with its threshold."""
+    for one in jobs:
+        target, _, check = one.job.name.partition("@")[0].partition(":")
+        found = registry.found.get(target)
+        told = getattr(found and found.target.checks.get(check), "thresholds", {})
+        yield from ((one, it, told.get(it.test, "it never fails")) for it in one.job.tests.values())
+
+
+@dataclasses.dataclass(slots=True)
+class Day:
+    """The runs of one day in UTC, and the ids of the crashes whose state changed on it."""
+
+    runs: int = 0
+    executions: int = 0
+    new: set[str] = dataclasses.field(default_factory=set)
+    back: set[str] = dataclasses.field(default_factory=set)
+    fixed: set[str] = dataclasses.field(default_factory=set)
+
+
+def days(runs: Sequence[Run], crashes: Sequence[Crash]) -> dict[str, Day]:
+    """The last days by their dates, the oldest first."""
+    found = collections.defaultdict[str, Day](Day)
+    ids = {name: crash.id for crash in crashes for name in (*crash.aliases, crash.id)}
+    for run in runs:
+        if run.first_s is not None:
+            day = found[moment(run.first_s)[:10]]
+            day.runs += 1
+            day.executions += sum(job.totals.executions for job in run.jobs.values() if job.totals)
+            if end := run.finished:
+                day.back.update(ids[it] for it in end.regressed_crashes if it in ids)
+                day.fixed.update(ids[it] for it in end.fixed_crashes if it in ids)
+    told = {("fixed", it) for day in found.values() for it in day.fixed}
+    told |= {("regressed", it) for day in found.values() for it in day.back}
+    for crash in crashes:
+        found[moment(crash.first_s)[:10]].new.add(crash.id)
+        if (state := crash.state) in ("fixed", "regressed") and (state, crash.id) not in told:
+            day = found[moment(max(it.time_s for it in crash.trials.values()))[:10]]  # by `verify`
+            (day.fixed if state == "fixed" else day.back).add(crash.id)
+    return dict(sorted(found.items())[-MOST_DAYS:])
+
+
+def history(found: dict[str, Day]) -> Iterator[tuple[str, Markup]]:
+    """Captions and charts of the days."""
+    labels, each = [date[5:] for date in found], found.values()
+    changes = {it: [len(getattr(day, it)) for day in each] for it in ("new", "back", "fixed")}
+    work = {"executions": [day.executions for day in each]}
+    for caption, parts in (("Bugs, by day", changes), ("Executions, by day", work)):
+        if any(map(any, parts.values())):
+            yield caption, charts.columns(labels, parts, f"{caption}; the table has the values")

@@ -1,0 +1,42 @@
+"""Homes of any size for tests of pages, written as runs write them."""
+
+import random
+
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.runs import events
+
+BEGIN_S = 1_790_000_000
+JOB = "resp:parse@redis-py"
+
+
+def crash(home, number, message="", data=b"", text="", check="resp:parse"):
+    """A stored crash with a place of its own, found `number` hours after the first."""
+    line = f"self.rows_{number}[at]"
+    frames = (Frame("shop.cart", f"read_{number}", 7, "/srv/shop/cart.py", line, f"x = {line}"),)
+    failure = Failure(
+        "exception", "IndexError", message or f"row {number}", frames=frames, text=text
+    )
+    data = data or random.Random(number).randbytes(number % 50 + 1)
+    told = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
+    return store.record(home, store.Sighting(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[0]
+
+
+def run(home, number, points=20, job=JOB, note="", fixed=()):
+    """The journal of a run `number` days after the first, with a hunt and a suite."""
+    name = f"run-{number:03}"
+    said = [
+        (None, events.RunStarted((job,), (job,), points, 1, 1, "fuzz run")),
+        *((job, events.Progress(99 * at, 99, at, 2 * at, at, 0, 0, at)) for at in range(points)),
+        (job, events.Noticed(note)),
+        (job, events.JobFinished(99 * points, points, 2 * points, 5, 0, points, 1, 0, 0.4, 1, 9)),
+        (
+            "kv:stress@reference",
+            events.SuiteTestFinished("ends", 1, 2, 0, (), note or "12 ms late"),
+        ),
+        (None, events.RunFinished("budget", 0, (), (), (), points, fixed_crashes=fixed)),
+    ]
+    home.run(name).mkdir()
+    lines = (events.to_json(events.Said(name, BEGIN_S + 86400 * number, *one)) for one in said)
+    (home.run(name) / "events.jsonl").write_text("\n".join(lines) + "\n")
+    return home.run(name) / "events.jsonl"

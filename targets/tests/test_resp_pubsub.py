@@ -1,0 +1,18 @@
+"""The check of subscribers tells a client that gets over a malformed reply from one that spins."""
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.resp import pubsub
+
+
+@pytest.mark.parametrize("data", [b"", b"*3\r\n$7\r\nmess", b"-ERR no\r\n" * 9])
+def test_errors_and_parts_of_replies_are_no_finding(data):
+    assert pubsub.check(data, None) is None
+
+
+@pytest.mark.nightly
+def test_the_repetition_of_release_8_1_is_found(tmp_path):
+    (tmp_path / "input").write_bytes(b":\r\n")
+    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "input", "resp:pubsub@redis-py==8.1.0")
+    assert "one reply is read again and again" in done.stdout
