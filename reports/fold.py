@@ -79,7 +79,7 @@ class Run:
         return (self.last_s or 0.0) - (self.first_s or 0.0)
 
 
-_hints = functools.cache(typing.get_type_hints)
+_hints: Callable[[type], dict[str, object]] = functools.cache(typing.get_type_hints)
 
 
 def fold(name: str, lines: Iterable[bytes], hear: Callable[[Said], object] = id) -> Run:

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import math
 import re
+import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import pygal
 from markupsafe import Markup
+
+# pygal adds a finder for its maps, of a kind that makes Python 3.11 warn at each failed import.
+sys.meta_path[:] = [finder for finder in sys.meta_path if type(finder).__module__ != "pygal"]
 
 Points = Sequence[tuple[float, float]]
 _PLAIN: Final[dict[str, Any]] = {

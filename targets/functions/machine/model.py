@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import wasmtime
 
+from fuzzfarm.targets import landmarks
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime, encoded
 from fuzzfarm.targets.functions.tokens import SERVICE
@@ -122,6 +123,7 @@ class Expected:
             lines = [json.dumps(event), f"v{self.version}", "11"]
         elif self.code == "waiter":
             lines = [f"v{self.version}"]
+        landmarks.reach(self.code, event["trigger"], status)
         word = {200: "success", 504: "timeout"}.get(status, "error")
         logs = tuple(steady(f"[Function] {line}") for line in lines)
         took_s = self.timeout_s if status == 504 else None

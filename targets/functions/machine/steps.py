@@ -71,6 +71,20 @@ class Functions(RuleBasedStateMachine):
         new.plan(runtime.now_s)
         self.functions[name] = new
 
+    @rule(codes=st.lists(CODE, min_size=2, max_size=4), trigger=TRIGGER, small=st.booleans())
+    def try_out(self, codes: list[str], trigger: str, small: bool) -> None:
+        """Deploy `b` anew with each code, and have it called twice in the way that it waits for."""
+        for code in codes:
+            self.delete("b")
+            self.deploy("b", code, trigger, small)
+            for more_mb in (0, 1):
+                if trigger in PERIODS_S:
+                    self.elapse(PERIODS_S[trigger], down=False)
+                self.invoke("b", ["bob"], more_mb)
+            if trigger in OPERATIONS:
+                self.change_rows("bob", trigger, then_panic=False)
+            self.is_as_expected()
+
     @rule()
     def race(self) -> None:
         """Deploy one name from three clients at once, with a module that no cache has."""

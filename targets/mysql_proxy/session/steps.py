@@ -35,6 +35,11 @@ _IN_A_ROW: Final = (
     "BEGIN",
     "COMMIT",
 )
+_BETWEEN: Final = {
+    "a write": said.WRITES[1:2],
+    "a commit": ("COMMIT", "SET autocommit = 1"),
+    "many settings": said.SETTINGS[:12],
+}
 Step = Callable[..., Awaitable[None]]
 
 
@@ -117,6 +122,29 @@ class Sessions(RuleBasedStateMachine):
     async def set(self, client: int, texts: list[str]) -> None:
         """Change settings or the schema, or try to."""
         await self._say(client, *texts)
+
+    @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=2, max_size=4))
+    async def set_between_reads(self, client: int, texts: list[str]) -> None:
+        """Have a new client, whose reads may go to a replica, look at its settings after each."""
+        twins = await self.clients.replace(client)
+        for text in texts:
+            await twins.say(text, said.SETTINGS_SEEN)
+
+    @step(
+        text=st.sampled_from(said.PREPARED),
+        first=st.sampled_from(("DO 0", "DO 0", *said.BEGINS[:2])),
+        between=st.sampled_from(tuple(_BETWEEN)),
+    )
+    async def live_a_statement(self, text: str, first: str, between: str) -> None:
+        """Have a new client prepare a statement, execute it twice, and close it."""
+        twins = await self.clients.replace(1)
+        await twins.say(first)
+        if statement := await self.clients.prepare(twins, text):
+            await twins.say("DO 0")  # whose reply has the status that a PREPARE does not tell
+            await twins.execute(statement)
+            await twins.say(*_BETWEEN[between])
+            await twins.execute(statement)
+            await self.clients.close(twins, statement)
 
     @step(client=CLIENT, text=st.sampled_from((*said.BINDS, *said.STATE_SEEN)))
     async def bind(self, client: int, text: str) -> None:
