@@ -55,6 +55,8 @@ def mishap(error: Exception) -> str:
         return f"the disk is full: {last}; make room, or choose another with --home DIR"
     if "No usable temporary directory" in last:
         return "there is no folder for temporary files that can be written: set TMPDIR"
+    if isinstance(error, FileNotFoundError) and not os.lstat(os.curdir).st_nlink:
+        return "the working directory was removed: change to one that exists"
     remedies = (text for number, text in _REMEDIES.items() if f"[Errno {number}]" in last)
     return next((f"{last.partition('] ')[2]}; {text}" for text in remedies), "")
 
@@ -116,7 +118,7 @@ def _drop_unwritten() -> None:
 
 def _nobody_reads() -> int:
     """What is still buffered has nowhere to go; without this Python complains at exit."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    descriptors.discard(sys.stdout.fileno())
     return NOBODY_READS
 
 
@@ -126,4 +128,7 @@ def _say(line: str) -> None:
         letter if letter.isprintable() else letter.encode("unicode_escape").decode("ascii")
         for letter in line
     )
-    click.echo("".join(letters), err=True)
+    try:
+        click.echo("".join(letters), err=True)
+    except OSError:  # the exit code still tells it
+        descriptors.discard(sys.stderr.fileno())

@@ -45,3 +45,8 @@ def open_closed_streams() -> None:
             descriptor = os.open(os.devnull, os.O_RDWR)
             os.set_inheritable(descriptor, True)
             setattr(sys, name, os.fdopen(descriptor, mode, encoding="utf-8", errors="replace"))
+
+
+def discard(descriptor: int) -> None:
+    """Lead what is written to a descriptor nowhere from now on."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)

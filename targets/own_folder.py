@@ -12,6 +12,8 @@ import tempfile
 import time
 from typing import Final
 
+from fuzzfarm.targets.errors import MissingError
+
 NEW_S: Final = 60.0
 """Age in seconds below which a folder may be one that another process is just making."""
 _LOCK: Final = ".lock"
@@ -21,10 +23,13 @@ def own_folder(prefix: str) -> pathlib.Path:
     """A new folder, named `prefix` and eight characters, where temporary files belong.
 
     It is removed when this process ends, or, after a kill, by the next process that asks for a
-    folder of this prefix.
+    folder of this prefix. MissingError when none can be made.
     """
-    _sweep(prefix)
-    folder = pathlib.Path(tempfile.mkdtemp(prefix=prefix)).resolve()
+    try:
+        _sweep(prefix)
+        folder = pathlib.Path(tempfile.mkdtemp(prefix=prefix)).resolve()
+    except OSError as error:
+        raise MissingError(f"no temporary folder: {error.strerror}; set TMPDIR") from error
     # Held by this process and its forks; free once all of them are gone, however they ended.
     lock = os.open(folder / _LOCK, os.O_CREAT | os.O_RDWR | os.O_CLOEXEC)
     fcntl.flock(lock, fcntl.LOCK_EX)

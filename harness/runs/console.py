@@ -24,6 +24,7 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.options import ENDLESS_S
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
 from fuzzfarm.harness.runs.tally import together
+from fuzzfarm.targets import descriptors
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.screen import Screen
@@ -111,7 +112,10 @@ class Console:
         if self._screen is not None:
             self._screen.print(text)
         else:
-            sys.stderr.write(text.translate(_MOVING) + "\n")
+            try:
+                sys.stderr.write(text.translate(_MOVING) + "\n")
+            except OSError:  # chatter that nobody takes must not cost the run
+                descriptors.discard(sys.stderr.fileno())
 
     def _mourn(self, job: str, died: WorkerDied) -> None:
         deaths = self._heard.deaths

@@ -33,13 +33,13 @@ LITERAL_BYTES: Final = 600
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 
-@dataclasses.dataclass(slots=True)
+@dataclasses.dataclass(frozen=True, slots=True)
 class Moment:
     """A step of a cluster: its virtual time in seconds, and the nodes that it names."""
 
     step: str
-    time: str = ""
-    nodes: list[str] = dataclasses.field(default_factory=list)
+    time: str
+    nodes: list[str]
 
 
 class Bug:
@@ -55,6 +55,13 @@ class Bug:
         is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
         self.program = head.splitlines() if is_case else []
         """Lines of what a test case of Hypothesis does."""
+
+    @property
+    def title(self) -> tuple[str, str]:
+        """What failed, and the values that its message has."""
+        whole, about = self.crash.title, self.example.failure.about
+        at = whole.find(": ", len(about))
+        return (whole, "") if at < 0 else (whole[:at], whole[at:])
 
     @property
     def input(self) -> str:
@@ -98,12 +105,15 @@ class Bug:
     def timeline(self) -> list[Moment]:
         """The last steps, if its program has the marks of `targets.world.marks`."""
         found: list[Moment] = []
+        marks: list[re.Match[str]] = []
         for line in self.program:
-            if line.startswith("state."):
-                found.append(Moment(line.removeprefix("state.")))
-            elif found and (mark := _MARK.fullmatch(line)):
-                found[-1].time = found[-1].time or mark[1]
-                found[-1].nodes.append(mark[2])
+            if mark := _MARK.fullmatch(line):
+                marks.append(mark)
+            elif line.startswith("state."):  # Hypothesis tells a step once it has run
+                found.append(
+                    Moment(line[6:], marks[0][1] if marks else "", [it[2] for it in marks])
+                )
+                marks = []
         return found[-MOST_STEPS:] if any(moment.nodes for moment in found) else []
 
     @property

@@ -19,7 +19,7 @@ from fuzzfarm.targets.world.process import free_port
 HOSTILE = (
     '</script></pre><img src=x onerror="hit=1"><script>hit=1</script>\u202e https://a.example '
 )
-CLUSTER = "Failing test case:\nstate.kill(one=4)\n# at 1.5 s: b\nstate.heal()\n\nTraceback"
+CLUSTER = "Failing test case:\n# at 1.5 s: b\nstate.kill(one=4)\nstate.heal()\n\nTraceback"
 
 
 @pytest.fixture(scope="module")

@@ -9,10 +9,11 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import STATES, Crash
-from fuzzfarm.harness.crashes.store import Problem, crashes, load
+from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.triage import damage
 from fuzzfarm.triage.export import junit, markdown, records, sarif
 from fuzzfarm.triage.export.closure import Library
 from fuzzfarm.triage.export.entry import entries
@@ -55,7 +56,7 @@ def command(
     chosen = _chosen(store, crash_ids, states)
     registry = discover()
     if form == "pytest":
-        return _write_tests(chosen, registry, output)
+        return _write_tests(chosen, registry, output) or damage.exit_code()
     match form:
         case "json":
             text = records.document(chosen)
@@ -72,7 +73,7 @@ def command(
     if output.is_dir():
         raise FarmError(f"--output {output} is a folder: name a file for format {form}")
     _write(output, text)
-    return 0
+    return damage.exit_code()
 
 
 def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> list[Crash]:
@@ -82,11 +83,7 @@ def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> lis
         loaded = [load(store, name) for name in names]
         found = {crash.id: crash for crash in loaded}
     else:
-        for item in crashes(store):
-            if isinstance(item, Problem):
-                click.echo(f"triage: {safe(str(item))}", err=True)
-            else:
-                found[item.id] = item
+        found = {crash.id: crash for crash in damage.readable(store)}
     chosen = [crash for _, crash in sorted(found.items()) if not states or crash.state in states]
     if not chosen:
         others = f" ({len(found)} others)" if found else ""

@@ -17,12 +17,13 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.store import Problem, crashes, load
+from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.kinds import spelled
 from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.triage import damage
 from fuzzfarm.triage.github import body, sensitive
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import Candidate, Rules, plan
@@ -110,7 +111,7 @@ def command(**given: Any) -> int:
         raise family(hide(str(mistake))) from None
     finally:
         show.end(at_end)
-    return 2 if show.failed else 0
+    return 2 if show.failed else damage.exit_code()
 
 
 def _results(
@@ -160,12 +161,7 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
     if request.crash_ids:
         chosen = {crash.id: crash for crash in (load(home, name) for name in request.crash_ids)}
     else:
-        chosen = {}
-        for crash in crashes(home):
-            if isinstance(crash, Problem):
-                click.echo(f"triage: {safe(str(crash))}", err=True)
-            else:
-                chosen[crash.id] = crash
+        chosen = {crash.id: crash for crash in damage.readable(home)}
     decided = {
         name: rulings.read(rulings.place(registry.found[name]))
         for name in sorted({crash.target for crash in chosen.values()} & set(registry.found))

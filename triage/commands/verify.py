@@ -11,11 +11,11 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
-from fuzzfarm.harness.crashes.store import Problem
-from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.registry import discover
+from fuzzfarm.triage import damage
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.verification import Verified, verify
 
@@ -46,7 +46,9 @@ def command(
         raise FarmError("name crashes, or say --all: triage verify crash-123; `triage list` shows")
     store = open_home(home or default_root())
     registry = discover()
-    chosen = _all(store) if everything else [crashes.load(store, item) for item in crash_ids]
+    chosen = (
+        damage.readable(store) if everything else [crashes.load(store, item) for item in crash_ids]
+    )
     code = 0
     for crash in chosen:
         for selection in [on] if on else _selections(crash):
@@ -60,17 +62,7 @@ def command(
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
             if done.crash.state == "regressed":
                 code = max(code, 1)
-    return code
-
-
-def _all(store: Home) -> list[Crash]:
-    known: list[Crash] = []
-    for item in crashes.crashes(store):
-        if isinstance(item, Problem):
-            click.echo(f"triage: {safe(str(item))}", err=True)
-        else:
-            known.append(item)
-    return known
+    return code or damage.exit_code()
 
 
 def _selections(crash: Crash) -> list[str | None]:

@@ -8,6 +8,7 @@ from hypothesis.stateful import rule
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import STEP_S
 from fuzzfarm.targets.sqlite_cluster.machine.steps import HOSTS, LONG_S, Steps
 from fuzzfarm.targets.world.hosts import Host
+from fuzzfarm.targets.world.marks import mark
 
 SLOW_S = 0.2
 """Virtual seconds that all takes on a slow network; an answer has four ways to go."""
@@ -26,6 +27,7 @@ class Schedules(Steps):
         """The primary of a cluster that has settled, and the others, from one of them on."""
         self.cluster.settle()
         (primary,) = self.cluster.primaries
+        mark(primary.name, self.cluster.world.loop.time())
         others = [host for host in self.cluster.hosts if host is not primary]
         first = number % len(others)
         return primary, others[first:] + others[:first]

@@ -1,0 +1,60 @@
+"""What the surroundings do to a command is told as that, and costs neither summary nor crashes."""
+
+import resource
+import subprocess
+import sys
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import finish, pause
+from fuzzfarm.reports.command import fuzz
+
+RUN = ("run", "resp:parse@reference+echo", "--jobs", "1", "--seed", "1")
+BRIEF = (*RUN, "--executions", "300")
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_newer_and_damaged_crashes_stay_as_they_are(farm):
+    farm.fuzz(*BRIEF)
+    file = min(farm.home.glob("crashes/*/crash.json"))
+    file.write_text(file.read_text().replace('"format": 2', '"format": 3'))
+    before = contents(farm.home / "crashes")
+    for done in (farm.fuzz(*BRIEF), farm.triage("list")):
+        assert (done.code, "a newer farm" in done.line) == (2, True)
+    assert contents(farm.home / "crashes") == before
+    file.write_text("{")
+    assert "it stays as it is" in farm.fuzz(*BRIEF).stderr
+    assert file.read_text() == "{"
+    assert farm.triage("export", "--format", "json").code == 2
+    file.parent.rename(farm.home / "elsewhere")
+    assert farm.triage("import", str(farm.home / "set-aside")).code == 0
+    assert file.parent.name in farm.crashes
+
+
+def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
+    process = farm.start(*RUN, "--minutes", "5")
+    while process.poll() is None and not farm.crashes:
+        pause(0.05)
+    resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (0, 0))
+    done = finish(process, 0)
+    assert (done.code, "Traceback" in done.stderr) == (2, False)
+    assert min(farm.crashes) in done.stdout
+    assert "executions in" in done.stdout
+    assert done.stdout.endswith("ended by its surroundings\n")
+
+
+@pytest.mark.parametrize("streams", [">&- <&-", "2>/dev/full"])
+def test_a_run_needs_no_streams(farm, streams):
+    words = ["sh", "-c", f'"$@" {streams}', sys.executable, *fuzz(*BRIEF, "--home", str(farm.home))]
+    assert subprocess.run(words, capture_output=True, check=False).returncode == 1
+    assert farm.said("RunFinished")[0]["reason"] == "executions"
+
+
+def test_a_giant_file_is_no_input(farm, tmp_path):
+    with (tmp_path / "giant").open("wb") as file:
+        file.truncate(1 << 30)
+    done = farm.fuzz("replay", str(tmp_path / "giant"), "resp:parse")
+    assert (done.code, "at most 64 MiB" in done.line) == (2, True)
