@@ -36,7 +36,7 @@ from fuzzfarm.harness.home import Home, write_atomic
 
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
 """Stands in each `crash.json` of this version; inside of a text its quotes would be escaped."""
-_VERSIONS = re.compile(rb'"(format|fingerprint_version)":\s*(\d{1,9})')
+_VERSIONS = re.compile(rb'"(format|fingerprint_version)":\s*(\d{1,4})\b')
 _Fact = TypeVar("_Fact", Seen, Trial, Issue, Bisection)
 
 

@@ -207,12 +207,17 @@ def test_of_a_huge_trace_the_beginning_is_read(home: Home) -> None:
 
 @pytest.mark.parametrize("how", BREAKS)
 def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
-    """Others are still listed; a new sighting starts afresh and sets the damaged folder aside."""
+    """Others are still listed; a new sighting is set aside. A newer farm's home is refused."""
     good, _ = record(home, seen(function="other"))
     bad, _ = record(home, seen())
     folder = home.crash(bad.id)
     BREAKS[how](folder)
     left = contents(folder)
+    if how in ("another format", "of a newer farm"):
+        with pytest.raises(FarmError, match="a newer farm"):
+            record(home, seen(b"x"))
+        assert left == contents(folder)
+        return
 
     problems = [found for found in crashes.crashes(home) if isinstance(found, Problem)]
     assert [bad.id] == [problem.id for problem in problems]
@@ -223,9 +228,8 @@ def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
 
     again, is_new = record(home, seen(b"x"))
     assert not is_new
-    assert again == load(home, bad.id)
-    (aside,) = home.set_aside.glob(f"*/{bad.id}")
-    assert left == contents(aside)
+    assert again == load(Home(home.set_aside), bad.id)
+    assert left == contents(folder)
 
 
 def test_an_update_that_was_cut_short_loses_nothing(home: Home) -> None:

@@ -21,13 +21,15 @@ def test_names_say_nothing_of_where_the_farm_has_a_class() -> None:
     assert fingerprint(odd, OWN) == "v2|exception|OddError|subject.parse"
     assert former(odd, OWN) == ("v2|exception|targets.canary.reference.OddError|subject.parse",)
     for theirs in ("reports.OddError", "re.PatternError", "mine.make.<locals>.OddError"):
-        assert former(Failure("exception", theirs, frames=frames), OWN) == ()
+        then = () if theirs == "re.PatternError" else (theirs.replace(".<locals>", ""),)
+        lines = former(Failure("exception", theirs, frames=frames), OWN)
+        assert lines == tuple(f"v2|exception|{name}|subject.parse" for name in then)
 
 
-def test_an_oracle_of_somebody_elses_keeps_its_name() -> None:
-    """Only the farm's own class is called by its name alone."""
+def test_an_oracle_of_somebody_elses_keeps_its_older_name() -> None:
+    """Only the farm's own class was always called by its name alone."""
     theirs = Failure("oracle", "reports.checks.Violation", "x", about="x")
-    assert fingerprint(theirs, OWN) == "v2|oracle|reports.checks.Violation|x"
+    assert former(theirs, OWN) == ("v2|oracle|reports.checks.Violation|x",)
     assert Violation.__module__.startswith("fuzzfarm.")
 
 

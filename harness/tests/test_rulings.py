@@ -96,9 +96,12 @@ def test_decisions_are_kept_in_a_file(tmp_path: Path) -> None:
     """What was written is read, in an order that makes small diffs."""
     assert rulings.read(tmp_path) == rulings.NONE
     decided = Rulings(
-        accepted=(Accepted("crash-2", "p", "t", "« r »"), Accepted("crash-1", "p", "t", "r", "u")),
-        merged=(Merged("crash-b", "crash-a"),),
-        split=(Split("crash-c", "where"),),
+        accepted=(
+            Accepted("crash-000000000002", "p", "t", "« r »"),
+            Accepted("crash-000000000001", "p", "t", "r", "u"),
+        ),
+        merged=(Merged("crash-00000000000b", "crash-00000000000a"),),
+        split=(Split("crash-00000000000c", "where"),),
     )
     path = rulings.write(tmp_path / "new", decided)
     assert set(rulings.read(path.parent).accepted) == set(decided.accepted)

@@ -191,8 +191,8 @@ class Reader:
         code = self.byte()
         if code in (0xFC, 0xFD):
             number = self.u32()
-            if code == 0xFD and number > 0xFF:
-                if number < 0x140:
+            if number > 0xFF:
+                if code == 0xFD and number < 0x140:
                     raise Unsupported("relaxed vector instruction")
                 raise Invalid("unknown opcode")
             if code == 0xFC and 0x11 < number < 0x20:

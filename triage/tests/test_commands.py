@@ -96,7 +96,7 @@ def test_list_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> No
     (home.crash(bad.id) / "crash.json").write_bytes(b"{")
     code, out, err = ran(capsys, "list", "--json")
     listed = json.loads(out)
-    assert code == 0
+    assert code == 2
     assert [good.id] == [crash["id"] for crash in listed["crashes"]]
     assert [bad.id] == [problem["id"] for problem in listed["problems"]]
     assert "cannot be read: JSONDecodeError" in err

@@ -126,7 +126,7 @@ def test_what_is_damaged_is_named(home: Home, export: Export) -> None:
     (home.crash(bad.id) / "crash.json").write_bytes(b"{")
     for form in ("json", "sarif", "junit", "markdown"):
         code, out, err = export("--format", form)
-        assert code == 0
+        assert code == 2
         assert good.id in out
         assert bad.id not in out
         assert err.count("\n") == 1

@@ -138,18 +138,22 @@ def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> N
     those that are about all crashes name it and go on with the others."""
     result = damaged[how]
     first, second, bad = result.ids
+    is_newer = how in ("another format", "newer")  # which has the whole home refused
     assert result.named
     for command, ended in (*result.named, *result.over_all):
         told = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
         check(ended, told)
         lines = [line for line in ended.stderr.splitlines() if bad in line]
         assert len(lines) == 1, told
-        assert "cannot be read" in lines[0] or command[0] == "import", told
+        assert "cannot be read" in lines[0] or command[0] == "import" or is_newer, told
         assert len(lines[0]) < 600, told
     for command, ended in result.named:
         assert (ended.code, ended.stdout) == (2, ""), command
         assert ended.stderr.count("\n") == 1, command
     for command, ended in result.over_all:
+        if is_newer and command[0] != "import":
+            assert (ended.code, "a newer farm" in ended.line) == (2, True), command
+            continue
         assert first in ended.stdout, command
         assert second in ended.stdout, command
     assert result.untouched

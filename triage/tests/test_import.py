@@ -254,18 +254,15 @@ def test_a_link_that_a_person_names_is_followed(
     assert len(list(crashes(home))) == 2
 
 
-def test_damage_at_home_is_set_aside(
-    home: Home, other: Home, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """A crash that cannot be read here comes anew; what was here is kept."""
+def test_damage_at_home_stays(home: Home, other: Home, capsys: pytest.CaptureFixture[str]) -> None:
+    """A crash that cannot be read here is told, and what comes of it is set aside."""
     assert ran(capsys, "import", other.root)[0] == 0
     first = next(iter(crashes(other)))
     (home.crash(first.id) / "crash.json").write_bytes(b"{")
-    code, out, _ = ran(capsys, "import", other.root)
-    assert (code, out.split()[0]) == (0, first.id)
-    assert content(other).items() <= content(home).items()
-    (aside,) = home.set_aside.glob(f"*/{first.id}/crash.json")
-    assert aside.read_bytes() == b"{"
+    code, _, err = ran(capsys, "import", other.root)
+    assert (code, first.id in err) == (2, True)
+    assert list(crashes(Home(home.set_aside))) == [first]
+    assert (home.crash(first.id) / "crash.json").read_bytes() == b"{"
 
 
 def test_ones_own_home_is_known(home: Home, capsys: pytest.CaptureFixture[str]) -> None:

@@ -290,7 +290,7 @@ def test_a_timer_of_the_driver_tells_of_a_hang(error: str) -> None:
     assert name(LATE.format(last=TICK.format(error=error))) == line
     assert name(LATE.format(last="KeyboardInterrupt\n")) == line
     own = name(LATE.format(last=f"{error}: no end\n"))
-    assert own == f"v2|exception|{error}|lexer.skip|_"
+    assert own == f"v2|exception|{error.rpartition('.')[2]}|lexer.skip|_"
 
 
 def test_a_child_that_died_names_what_its_parent_says(told: dict[str, str]) -> None:

@@ -76,3 +76,10 @@ def test_faults_are_seen(runtime, names):
     for name in names.split():
         with faults.planted(name), pytest.raises(Violation):
             PLAYS[names](runtime)
+
+
+def test_a_huge_opcode_is_not_taken_for_its_low_bits(runtime):
+    body = b"\0\x43\0\0\0\0\xfc\x80\x80\x80\x02\x1a\x0b"
+    wasm = b"\0asm\1\0\0\0\1\4\1\x60\0\0\3\2\1\0\x0a\x0f\1\x0d" + body
+    assert deploy.verdict(wasm) == "unknown opcode"
+    deploy.check(wasm, runtime)
