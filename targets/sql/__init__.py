@@ -152,6 +152,7 @@ TARGET = Target(
             check="fuzzfarm.targets.sql.linear:check",
             summary="time grows no faster than a text of which parts are repeated",
             grammar=BRIEF,
+            seeds="growing",
             subjects=(*DIGESTS, "sqlparse", "sql-metadata"),
             max_size_bytes=1024,
             timeout_s=10.0,

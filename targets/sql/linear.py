@@ -45,6 +45,9 @@ FILLINGS: Final = (b"\n", b"\r\n", b" ", b" \n", b"\\", b"'", b'"', b"*", b"-", 
 FILLING_BYTES: Final = 60
 """so much of it."""
 _slow: Final[set[tuple[str, bytes]]] = set()
+NUMBERED: Final = "№"
+"""Sign that becomes another number wherever it stands: a tag that is repeated closes itself."""
+_OPENERS: Final = {b"/*": "block comments", b"--": "line comments", b"$": "dollar quotes"}
 MARKED: Final = 1
 """The choice of a way that is told by places: start, size, gap and closing size in characters."""
 
@@ -67,11 +70,15 @@ def check(data: bytes, subject: Implementation) -> None:
     if grown is None:
         run(_encoded(text))
     else:
+        # All rules of a lexer run in one function, which cannot tell their bugs apart.
+        oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
         growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
 
 
 def _run(operation: Operation, options: bytes, data: bytes) -> object:
-    return operation(data.decode("utf-8", "replace"), Choices(options))
+    first, *rest = data.decode("utf-8", "replace").split(NUMBERED)
+    text = first + "".join(f"{number:x}{part}" for number, part in enumerate(rest))
+    return operation(text, Choices(options))
 
 
 def _require_brief_within(oracle: str, run: Run, text: str) -> None:
