@@ -56,6 +56,8 @@ class Rig(Running):
             self._loop.set_exception_handler(self._escaped)
             self.run(self._open())
         self.run(self.stand.begin(pool))
+        if self.stand.pool and not self.stand.taps:
+            self.run(self._take_turn())
 
     def end(self) -> None:
         """End a test case, with all of its connections."""
@@ -135,6 +137,14 @@ class Rig(Running):
             raise FarmError(
                 f"the primary says: {error.text}; the farm has to make tables"
             ) from None
+
+    async def _take_turn(self) -> None:
+        """Have a small pool that workers share alone, until the test case ends: else each could
+        keep a part of it, and wait for the rest."""
+        holder = await self.connect(direct=True)
+        while await holder.value("GET_LOCK('fuzzfarm_pool', 2)") != b"1":
+            await self.tables.primary.value("1")  # a sign of life
+        await self.stand.pause(1.0)
 
     async def _end(self) -> None:
         for client in (*self.clients, *self._direct):

@@ -100,7 +100,7 @@ class OnMariaDB(Stand):
         """Undecided when the servers had to be replaced."""
         now = backends()
         if now.pids != self._backends.pids:
-            raise Undecided(f"times MariaDB was {now.trouble or 'killed'}, and started again")
+            raise Undecided(f"given up: MariaDB was {now.trouble or 'killed'}, and started again")
 
     def close(self) -> None:
         """Stop listening."""
