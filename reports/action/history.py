@@ -7,9 +7,10 @@ from typing import Final
 
 from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action.asked import Asked
-from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, thinned
-from fuzzfarm.reports.pages.facts import POINTS
+from fuzzfarm.reports.pages.facts import POINTS, Facts
+from fuzzfarm.reports.pages.page import Page, Wanted
+from fuzzfarm.targets.registry import discover
 
 RUNS: Final = 90
 """Journals that outlive a machine, the latest."""
@@ -28,7 +29,7 @@ def keep(asked: Asked, home: Home) -> None:
 
 def write_pages(asked: Asked, home: Home) -> None:
     """Write `index.html`, and `public/index.html` without sensitive crashes."""
-    for folder, options in ((asked.shown, ()), (asked.shown / "public", ("--public",))):
+    for folder, public in ((asked.shown, False), (asked.shown / "public", True)):
         folder.mkdir(parents=True, exist_ok=True)
-        where = ("--home", str(home.root), "--output", str(folder / "index.html"))
-        follow("reports", "build", "--format", "html", *where, *options)
+        page = Page(Facts(home), discover(), Wanted(public=public))
+        (folder / "index.html").write_text(page.whole(), encoding="utf-8")

@@ -117,6 +117,9 @@ def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
         (False, ["closed"]),
         (True, ["open"]),
     ]
+    page = max(hub.folder.glob("artifacts/*/fuzzfarm-all/reports/index.html")).read_text()
+    assert "4 runs" in page
+    assert "<dt>Back again</dt><dd>1</dd>" in page
 
 
 @pytest.mark.nightly
@@ -210,5 +213,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
         *("release: a program for Windows is none", "release: stall: page /: title"),
     ]
     assert [title[: len(one)] for title, one in zip(titles, beginnings, strict=True)] == beginnings
+    page = max(hub.folder.glob("artifacts/*/fuzzfarm-night/reports/index.html")).read_text()
+    assert "100 a second" in page
     (sarif,) = server.alerts
     assert len(sarif["runs"][0]["results"]) == 5
