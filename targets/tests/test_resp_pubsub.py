@@ -1,8 +1,10 @@
 """The check of subscribers tells a client that gets over a malformed reply from one that spins."""
 
+import subprocess
+
 import pytest
 
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.resp import pubsub
 
 
@@ -14,5 +16,6 @@ def test_errors_and_parts_of_replies_are_no_finding(data):
 @pytest.mark.nightly
 def test_the_repetition_of_release_8_1_is_found(tmp_path):
     (tmp_path / "input").write_bytes(b":\r\n")
-    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "input", "resp:pubsub@redis-py==8.1.0")
+    words = fuzz("replay", "input", "resp:pubsub@redis-py==8.1.0", "--home", "home")
+    done = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert "one reply is read again and again" in done.stdout
