@@ -155,7 +155,8 @@ class Twins:
         proxied, direct = [await it.ask(one) for it, one in zip(self.sides, commands, strict=True)]
         status = self.sides[1].status
         landmarks.reach(text[:24], status & 3, direct.error is None)
-        if len(proxied.results) == 1 and proxied.rows and said.SERVER in text:
+        is_single = len(proxied.results) == 1 and proxied.error is None
+        if is_single and proxied.rows and said.SERVER in text:
             self._require_server(text, proxied.rows[0][0])
         require_same(text, proxied, direct)
         now_s = self._rig.stand.now_s or 0.0
