@@ -106,7 +106,7 @@ class Supervisor:
         try:
             reason = yield from self._work()
             yield from self._wind_down()
-        except Exception as error:  # the run still ends in order, then it is raised
+        except Exception as error:  # any error must leave a summary; it is raised below
             reason, broke = cause_of(error, self._scratch.parent)
         finally:
             self._places.close()

@@ -41,7 +41,7 @@ def test_the_reason_decides_before_the_jobs() -> None:
 
 
 def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
-    """Its thresholds are in real time."""
+    """Thresholds of a suite are wall seconds, to which a pause would add."""
     farm = Farm(tmp_path / "home", tmp_path)
     suites = ("mysql_proxy:statistics", "mysql_proxy:statistics@reference+cap-overshoots")
     farm.fuzz("run", *suites, "--jobs", "1", "--scale", "0.05")

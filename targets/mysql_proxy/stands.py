@@ -69,7 +69,7 @@ class Stand:
         """Let time pass; of real time, enough for a proxy to do what it has put off."""
         await asyncio.sleep(min(seconds / 100, 0.6))
 
-    async def settle(self, clients: int) -> None:  # noqa: ARG002 - nothing shows them from outside
+    async def settle(self, clients: int) -> None:  # noqa: ARG002 - only subclasses can count them
         """Let it notice that only so many clients are left."""
         await give_way(4)
 
@@ -126,7 +126,8 @@ class Reference(OnMariaDB):
             primary, self.place.login, (replica,), pool_timeout_s=None, clock=lambda: self.now_s
         )
         self._proxy = Proxy(self._settings)
-        address = await self._listen(lambda: self._proxy.accept())  # noqa: PLW0108 - it changes
+        # Each test case has another proxy, so it is looked up for each connection.
+        address = await self._listen(lambda: self._proxy.accept())  # noqa: PLW0108 - late binding
         self.place = dataclasses.replace(self.place, proxy=address)
 
     async def begin(self, pool: int) -> None:

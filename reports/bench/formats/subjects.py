@@ -1,4 +1,4 @@
-"""What is called as fast as can be: sqlparse, sqlglot, and nothing."""
+"""Subjects of `fuzz bench overhead`, each a function of bytes: two SQL parsers, and a no-op."""
 
 from __future__ import annotations
 

@@ -141,7 +141,7 @@ class Sandbox:
             ) as view:
                 host.memory = view
                 return getattr(host, name)(*(number & 0xFFFFFFFF for number in numbers))
-        except Exception as error:  # raised again once the guest is unwound
+        except Exception as error:  # none may pass through wasmtime (see _Stop); `run` gets it
             host.failure = error
             raise _Stop from None
 

@@ -51,6 +51,7 @@ def step(**strategies: st.SearchStrategy[Any]) -> Callable[[Step], Any]:
         def run(self: Sessions, **drawn: Any) -> None:
             self.do(lambda: work(self, **drawn))
 
+        # mypy fears that a strategy is named `target`, which `rule` takes for a bundle.
         return rule(**strategies)(run)  # type: ignore[call-overload]  # none is called `target`
 
     return decorate
