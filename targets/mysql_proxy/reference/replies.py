@@ -20,6 +20,8 @@ class Reply:
         self.is_over = False
         self.failed = False
         self.warnings = 0
+        self.rows = 0
+        """Number of rows that its results had, or that were changed."""
         self.status: int | None = None
         """Last status that the server told; None: it told none."""
         self._steps = {PREPARE: self._prepared, FETCH: self._list}.get(kind, self._results)()
@@ -45,10 +47,11 @@ class Reply:
             if payload[0] == 0:
                 done = read_ok(payload)
                 self.status, self.warnings = done.status, done.warnings
+                self.rows += done.affected
             else:
                 yield from self._list()
                 if not self._has(CURSOR) and not faults.on("ends-at-columns"):
-                    yield from self._list()
+                    yield from self._list(of_rows=True)
             if not self._has(MORE_RESULTS) or faults.on("ends-at-first-result"):
                 return
 
@@ -60,10 +63,11 @@ class Reply:
             if count:
                 yield from self._list()
 
-    def _list(self) -> Steps:
+    def _list(self, *, of_rows: bool = False) -> Steps:
         """Columns or rows. A row of 16 MiB begins as their end does."""
         payload = yield
         while payload[0] != 0xFE or (len(payload) >= 9 and not faults.on("large-row-ends")):
+            self.rows += of_rows
             payload = yield
         self.warnings, self.status = struct.unpack_from("<HH", payload.ljust(5, b"\0"), 1)
 

@@ -152,10 +152,13 @@ class Session:
             reply = await self._relay(command, effect, link)
             if faults.on("savepoint-ends") and text.startswith(b"ROLLBACK"):
                 state.status &= ~wire.IN_TRANSACTION
-        took_s, shown = time.perf_counter() - began_s, text[:4096].decode("utf-8", "replace")
-        self._shared.statistics.record(shown, took_s, ok=not reply.failed)
+        self._record(text, began_s, reply)
         if faults.name() in _MISREAD and re.match(_MISREAD[faults.name()], text):
             self._router.sticky_until_s = math.inf
+
+    def _record(self, text: bytes, began_s: float, reply: Reply) -> None:
+        took_s, shown = time.perf_counter() - began_s, text[:4096].decode("utf-8", "replace")
+        self._shared.statistics.record(shown, took_s, ok=not reply.failed, rows=reply.rows)
 
     async def _relay(self, command: bytes, effect: Effect, link: Link) -> Reply:
         """Hand a command to the server and its reply to the client, and learn from it."""
@@ -219,6 +222,7 @@ class Session:
     async def _execute(self, command: bytes, statement: Statement) -> None:
         effect = statement.effect if command[5:6] == b"\0" else PIN  # a cursor stays where it is
         pieces, statement.long_data, columns = statement.long_data, [], statement.columns
+        began_s = time.perf_counter()
         async with self._router.link_for(effect) as link:
             if statement.number not in link.statements:
                 await statement.compile(link)
@@ -227,6 +231,7 @@ class Session:
             for piece in pieces:
                 await link.line.command(wire.LONG_DATA + link.statements[statement.number] + piece)
             reply = await self._relay(statement.execution(command, link), effect, link)
+        self._record(statement.text, began_s, reply)
         if faults.on("stale-columns") and columns and not reply.failed:
             self._unsent[4] = columns
 

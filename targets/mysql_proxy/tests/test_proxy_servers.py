@@ -96,6 +96,23 @@ def test_a_few_steps_show_each_fault_and_pass_without_it(rig, name):
         play(rig, name)
 
 
+def test_a_result_before_an_error_is_not_the_id_of_a_server(rig):
+    state = machine(rig)()
+    texts = ["SELECT LAST_INSERT_ID()", "USE fuzzfarm_nowhere", said.ROWS]
+    state.in_one_packet(client=0, texts=texts)
+    assert not state._is_over
+    state.teardown()
+
+
+def test_queries_and_executions_are_counted_with_their_rows(rig):
+    state, text = machine(rig)(), "SELECT 1 UNION SELECT 2"
+    state.read(client=0, text=text)
+    state.prepare(client=0, text=text, twice=True)
+    entry = rig.stand._proxy.shared.statistics.entries["SELECT ? UNION SELECT ?"]
+    assert (entry.count, entry.rows) == (2, 4)
+    state.teardown()
+
+
 @BOTH
 def test_right_proxies_pass_drawn_sessions(rig):
     run(machine(rig), examples=6, start=1)
