@@ -22,6 +22,8 @@ BRANCH: Final = 0x5A17_B4A2_C4E5 << 64
 """Number that stands in for the first branch of a file; no code has it of its own."""
 IS_KNOWN: Final = sys.version_info < (3, 15)
 """Whether the instructions of this Python are those that are written here."""
+HOOK_STACK: Final = 12
+"""Places on the stack that are kept for a hook: twice what the call for a comparison adds."""
 _ITEM: Final = ("BINARY_SUBSCR", None) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
 """Instruction for `a[b]`, with its argument: since Python 3.14 an operator like others."""
 
@@ -114,5 +116,11 @@ def _counting(branches: Iterator[int]) -> type:
                 *(branch, ("STORE_ATTR", self._names.index("hits"))),
             ]
             return [instrument_bytecode._generate_instruction(*step, place) for step in steps]
+
+        def to_code(self) -> types.CodeType:
+            """The patched code, with no more stack than it needs. atheris adds up all that is ever
+            pushed, and Python asks the kernel for memory whenever frames outgrow 16 KiB."""
+            code: types.CodeType = super().to_code()
+            return code.replace(co_stacksize=self._code.co_stacksize + HOOK_STACK)
 
     return Counting
