@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import shlex
 import tempfile
 
 from fuzzfarm.targets.errors import FarmError
@@ -55,6 +56,11 @@ class Home:
 def default_root() -> pathlib.Path:
     """`$FUZZ_HOME`, or `.fuzz` below the working directory."""
     return pathlib.Path(os.environ.get("FUZZ_HOME") or DEFAULT)
+
+
+def home_option(root: pathlib.Path | None) -> str:
+    """The option that ends a command about the home at `root`, behind a blank; None: nothing."""
+    return f" --home {shlex.quote(str(root))}" if root else ""
 
 
 def open_home(root: pathlib.Path) -> Home:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
-import shlex
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -13,7 +12,7 @@ import click
 from fuzzfarm.harness import outcome
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
-from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
+from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.journals import read
@@ -54,11 +53,13 @@ def build(
     store = find_home(home or default_root())
     if form == "html":
         name = None if run is None else read(store, run).name
-        text = _page(store, option="" if public else _option(home), run=name, public=public).whole()
+        text = _page(
+            store, option="" if public else home_option(home), run=name, public=public
+        ).whole()
     elif public:
         raise FarmError(f"--public with --format {form}: only html can leave crashes out")
     else:
-        text = _of_run(store, read(store, run), form, _option(home))
+        text = _of_run(store, read(store, run), form, home_option(home))
     data = text.encode("utf-8", "backslashreplace")
     if output is None:
         click.echo(data, nl=False)
@@ -84,16 +85,12 @@ def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> Non
     if metrics_port is not None:
         live.OfLatestRun(store).serve(metrics_port)
     try:
-        server = live.Server(port, store, _page(store, option=_option(home), live=True))
+        server = live.Server(port, store, _page(store, option=home_option(home), live=True))
     except OSError as error:
         raise FarmError(f"--port {port}: {error.strerror}; choose another, or 0") from error
     with server:
         click.echo(f"http://127.0.0.1:{server.server_port}/")
         server.serve_forever()
-
-
-def _option(home: pathlib.Path | None) -> str:
-    return f" --home {shlex.quote(str(home))}" if home else ""
 
 
 def _page(home: Home, **wanted: Any) -> Page:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import datetime
 import pathlib
-import shlex
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import home_option
 
 HEX_BYTES = 1024
 """Bytes of an input that are shown; the file has all."""
@@ -15,7 +15,7 @@ HEX_BYTES = 1024
 
 def replay_command(crash: Crash, home: pathlib.Path | None) -> str:
     """The command that shows the crash again; `home` is what `--home` was, if it was given."""
-    return crash.replay + (f" --home {shlex.quote(str(home))}" if home else "")
+    return crash.replay + home_option(home)
 
 
 def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> str:

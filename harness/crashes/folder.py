@@ -88,9 +88,11 @@ def failed_on(folder: pathlib.Path, names: Collection[str]) -> bool:
     texts = "|".join(re.escape(json.dumps(name)[:-1]) for name in names)
     wanted = rf'"selection":\s*(?:{texts})(?:==|")'.encode()
     try:
-        return re.search(wanted, OnDisk(folder).facts()) is not None
+        facts = OnDisk(folder).facts()
     except (OSError, ValueError):
         return True
+    looks_whole = b'"selection"' in facts and facts.rstrip().endswith(b"\n}")
+    return not looks_whole or re.search(wanted, facts) is not None
 
 
 def _read(files: Files) -> Crash | Problem:

@@ -106,12 +106,13 @@ class Findings:
         if known is not None and not known.settled:
             known.smallest_bytes = size_bytes + 1
 
-    def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> None:
+    def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
         """Have inputs tried that failed once, though nobody saw them failing in this run: those
         that were kept for ever, and those of the home that were never tried on this code; the
-        latter not of jobs that rest, by name."""
+        latter not of jobs that rest, by name. Returns a notice of folders that cannot be read."""
         names = {again.name_of(job) for job in jobs}
-        known = [one for one in crashes.crashes(self._home, names) if isinstance(one, Crash)]
+        stored = list(crashes.crashes(self._home, names))
+        known = [one for one in stored if isinstance(one, Crash)]
         for job in jobs:
             if job.lane > 1:
                 continue
@@ -121,6 +122,9 @@ class Findings:
             for old in again.due(known, job) if job.name not in resting else ():
                 if old.id not in kept:
                     self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
+        damaged = [one for one in stored if not isinstance(one, Crash)]
+        more = f"; `triage list{self._suffix}` names {len(damaged) - 1} more" if damaged[1:] else ""
+        return [Noticed(f"{first}; it stays as it is{more}") for first in damaged[:1]]
 
     def count(self, job: Job, counts: dict[str, int]) -> None:
         """Count further sightings of fingerprints that were reported before."""

@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import pathlib
 import select
-import shlex
 import shutil
 import time
 from collections.abc import Generator, Iterator
@@ -27,7 +26,7 @@ from fuzzfarm.harness.children.ledger import SPENT
 from fuzzfarm.harness.children.messages import Begun, Measured, Message, Ready, Sighting
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.outcome import Broke
 from fuzzfarm.harness.runs.ending import cause_of, exit_code
@@ -78,7 +77,7 @@ class Supervisor:
         at_once = max(1, options.parallel // 2)
         self._trials = Trials(folder, at_once, steady=options.steady)
         self._scratch = folder
-        suffix = f" --home {shlex.quote(str(home.root))}" if options.elsewhere else ""
+        suffix = home_option(home.root) if options.elsewhere else ""
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._held: list[Sighted] = []
         """Sightings of a steady run, whose trials begin when all jobs are over."""
@@ -127,7 +126,9 @@ class Supervisor:
     # during
 
     def _work(self) -> Generator[Said, None, str]:
-        self._findings.look_again([running.job for running in self._jobs], self._options.resting)
+        jobs = [running.job for running in self._jobs]
+        for notice in self._findings.look_again(jobs, self._options.resting):
+            yield self._said(notice)
         while True:
             yield from self._notices()
             if error := self._stop.error or self._findings.error:

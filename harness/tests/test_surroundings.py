@@ -34,6 +34,16 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm):
     assert file.parent.name in farm.crashes
 
 
+def test_damaged_crashes_are_told_though_they_do_not_come_again(farm):
+    for digit, text in enumerate(("", '{"example": {"selection": "other:check"}', "{\n}")):
+        folder = farm.home / "crashes" / f"crash-{digit:012}"
+        folder.mkdir(parents=True)
+        (folder / "crash.json").write_text(text)
+    [line] = [line for line in farm.fuzz(*BRIEF).stderr.splitlines() if "cannot be read" in line]
+    assert "crash-000000000000" in line
+    assert line.endswith("names 2 more")
+
+
 def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
     process = farm.start(*RUN, "--minutes", "5")
     while process.poll() is None and not farm.crashes:

@@ -6,13 +6,12 @@ import dataclasses
 import fnmatch
 import json
 import pathlib
-import shlex
 
 import click
 
-from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
-from fuzzfarm.harness.crashes.store import Problem, crashes
-from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.harness.crashes.crash import STATES, to_json
+from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.triage import damage
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.likeness import likenesses
 from fuzzfarm.triage.text import line, safe
@@ -30,9 +29,7 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
     are named on stderr; so is what cannot be read, and the exit code is then 2.
     """
     store = find_home(home or default_root())
-    found = list(crashes(store))
-    problems = [item for item in found if isinstance(item, Problem)]
-    known = [item for item in found if isinstance(item, Crash)]
+    known, problems = damage.divided(store)
     chosen = sorted(
         (
             crash
@@ -55,13 +52,11 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         tolerated = accepted_of(chosen)
         for crash in chosen:
             click.echo(line(crash, home, accepted=crash.id in tolerated))
-        option = f" --home {shlex.quote(str(home))}" if home else ""
         for one in likenesses(chosen):
-            merge = f"triage merge {one.into} {one.crash}{option}"
+            merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
-    for problem in problems:
-        click.echo(f"triage: {safe(str(problem))}", err=True)
+    damage.tell(problems)
     if not chosen and not as_json:
         others = f" ({len(known)} others)" if known else ""
         click.echo(f"no such crashes in {store.root}{others}", err=True)
-    return 2 if problems else 0
+    return damage.exit_code()
