@@ -10,7 +10,6 @@ import collections
 import hashlib
 import os
 import pathlib
-import random
 import signal
 import sys
 import time
@@ -27,12 +26,12 @@ from fuzzfarm.harness.children.keeper import MAX_RECENT_BYTES, Keeper
 from fuzzfarm.harness.children.life import BROKE
 from fuzzfarm.harness.children.loading import Loaded, Mutate
 from fuzzfarm.harness.children.messages import Broke, Progress
+from fuzzfarm.harness.children.mutator import mixed
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.children.strays import noted as strays
 from fuzzfarm.harness.children.strays import raise_first
 from fuzzfarm.harness.children.watch import Watch
 from fuzzfarm.targets import dictionaries, exemptions, remarks, vocabulary
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
@@ -295,7 +294,7 @@ class Engine:
     def _mutator(self) -> dict[str, Any]:
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
-        return {} if self._grammar is None else {"custom_mutator": mixed(self._grammar, ways)}
+        return {} if self._spec.plain_mutations else {"custom_mutator": mixed(self._grammar, ways)}
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
@@ -330,37 +329,6 @@ class Engine:
 
 def _entries(path: str) -> str:
     return words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
-
-
-def mixed(mutate: Mutate, ways: int) -> Callable[[bytes, int, int], bytes]:
-    """The target's own mutator, mixed with libFuzzer's: one call in `ways` is libFuzzer's alone.
-
-    As many of the target's results go through libFuzzer once more, which blurs what the grammar
-    keeps too clean. Deterministic for a seed.
-    """
-    import atheris
-
-    rng = random.Random()
-    library: Any = atheris  # `Fuzz` puts another `Mutate` into the module: look it up at each call
-
-    def choose(data: bytes, max_size: int, seed: int) -> bytes:
-        way = seed % ways
-        if way == 0:
-            return cast(bytes, library.Mutate(data, max_size))
-        rng.seed(seed)
-        try:
-            made: object = mutate(data, max_size, rng)
-        except Exception as error:  # the target's author needs one line, whatever it raises
-            raise FarmError(f"its mutator raises {type(error).__name__}: {error}") from error
-        if not isinstance(made, bytes):
-            raise FarmError(f"its mutator returns {type(made).__name__}: return bytes")
-        if len(made) > max_size:
-            raise FarmError(f"its mutator returns {len(made)} bytes, max_size was {max_size}")
-        if way == 1 and made:
-            return cast(bytes, library.Mutate(made, max_size))
-        return made
-
-    return choose
 
 
 DRIVE = life.Drive(Engine)

@@ -1,0 +1,33 @@
+"""Twists reach what careless readers take."""
+
+import random
+import re
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from fuzzfarm.targets import drawing, twists
+
+
+@pytest.fixture(scope="module")
+def made():
+    draw = drawing.from_random(random.Random(1))
+    return {twists.twisted(draw, rb'k = [12, "\u00ef"]', 20_000) for _ in range(20_000)}
+
+
+@pytest.mark.parametrize(
+    "wanted",
+    [
+        *("\u0661\u0662", "1\u00b2", r"\+12", "1_2", r"u0_ef", r"u0ef", "\u212a", "\x0c="),
+        *(r"\[{4097}12.*\"\]{4097}$", r"\[(12, ){1025}", r"\[\d{5000}"),
+    ],
+)
+def test_each_kind_comes(made, wanted):
+    assert any(re.search(wanted.encode(), one) for one in made)
+
+
+@settings(derandomize=True, database=None)
+@given(st.binary(), st.from_regex(rb"[0-9k%( )\xff]*", fullmatch=True), st.integers(1, 60))
+def test_any_input_stays_within_its_limit(decisions, data, size):
+    assert len(twists.twisted(drawing.FromBytes(decisions), data, size)) <= size
