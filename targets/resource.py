@@ -32,6 +32,8 @@ RARER: Final = 8
 """How many times as rare measuring is where no share of the time can limit it."""
 SHARE: Final = 0.1
 """Part of the time that measuring may take while `every` is above 1."""
+PEAK_CREDIT_S: Final = 0.5
+"""Seconds that measuring peaks may take beyond its share: the first inputs are the most varied."""
 NOISE_BYTES: Final = 1536
 """Growth within one line that counts as nothing: the meter's own objects, the interpreter's frames,
 the state of one regular expression (1.2 KB)."""
@@ -64,11 +66,12 @@ _SUSPENDED: Final = inspect.CO_COROUTINE | inspect.CO_GENERATOR | inspect.CO_ASY
 class _Sampling:
     """Which executions are measured."""
 
-    __slots__ = ("calls", "since", "spent_s")
+    __slots__ = ("calls", "peaks_s", "since", "spent_s")
 
     def __init__(self) -> None:
         self.calls = 0
         self.spent_s = 0.0
+        self.peaks_s = -PEAK_CREDIT_S
         self.since = time.perf_counter()
 
     def due(self) -> bool:
@@ -91,9 +94,12 @@ def due() -> bool:
 def due_peak() -> bool:
     """Whether this execution is one to measure the peak of, which is cheap: eight times as often.
 
-    Asked after `due` said no.
+    Asked after `due` said no. Peaks have a `SHARE` of the time of their own.
     """
-    return every <= 1 or _sampling.calls % (every // 8 or 1) == 0
+    if _sampling.calls % (every // 8 or 1):
+        return False
+    elapsed_s = time.perf_counter() - _sampling.since
+    return every <= 1 or steady or _sampling.peaks_s <= SHARE * elapsed_s
 
 
 def peak(action: Callable[[], object]) -> int:
@@ -102,12 +108,14 @@ def peak(action: Callable[[], object]) -> int:
 
     if tracemalloc.is_tracing():
         return measure(action, ()).peak_bytes
+    started = time.perf_counter()
     tracemalloc.start(1)
     try:
         action()
         return tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
+        _sampling.peaks_s += time.perf_counter() - started
 
 
 def measure(

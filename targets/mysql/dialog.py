@@ -103,7 +103,7 @@ class Options:
         return name.upper() if self.upper else name
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Packet:
     """One record of the input."""
 
@@ -113,7 +113,7 @@ class Packet:
     """Length in its header where the payload is cut short; -1: the payload's own."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Dialog:
     """What an input means."""
 
@@ -131,7 +131,7 @@ class Dialog:
     @property
     def large(self) -> bool:
         """Whether a packet beyond 16 MiB is in it."""
-        return any(_is_large(packet) for packet in self.packets)
+        return any(map(_is_large, self.packets))
 
 
 @functools.lru_cache(maxsize=4096)
@@ -149,12 +149,11 @@ def _packets(data: bytes) -> list[Packet]:
     found = []
     at = 0
     while at < len(data):
-        header = data[at : at + HEADER_BYTES].ljust(HEADER_BYTES, b"\0")
-        length = int.from_bytes(header[:3], "little")
-        payload = data[at + HEADER_BYTES : at + HEADER_BYTES + length]
-        cut = len(payload) < length
-        found.append(Packet(payload, header[3], length if cut else -1))
-        at += HEADER_BYTES + length
+        header = int.from_bytes(data[at : at + HEADER_BYTES], "little")
+        start, length = at + HEADER_BYTES, header & MAX_PAYLOAD
+        at = start + length
+        payload = data[start:at]
+        found.append(Packet(payload, header >> 24, length if len(payload) < length else -1))
     return found
 
 

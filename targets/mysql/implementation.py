@@ -11,7 +11,7 @@ from fuzzfarm.targets.mysql.gtids import Gtids
 from fuzzfarm.targets.mysql.memory.peer import Connect
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Outcome:
     """What one connection came to, as plain values that compare equal when they mean the same."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import struct
 from collections.abc import Sequence
 from typing import Final
 
@@ -24,16 +26,23 @@ CHALLENGE: Final = b"abcdefgh", b"ijklmnopqrst"
 OK: Final = b"\0\0\0\x02\0\0\0"
 FAST: Final = b"\x01\x03"
 """caching_sha2_password: the password is right; OK follows by itself."""
+_HEADER: Final = struct.Struct("<I")
+"""Header of a packet as one number: 24 bits of length, then its sequence number."""
 LARGE_CHUNK: Final = 1 << 20
 """Bytes handed over at once in big replies, at least: byte by byte would take too long."""
 
 
 def greeting(options: Options) -> bytes:
     """What the server says first, as MySQL 8.0 does."""
+    return _greeting(options.plugin, options.deprecate_eof, options.attributes)
+
+
+@functools.cache
+def _greeting(plugin: str, deprecate_eof: bool, attributes: bool) -> bytes:
     flags = CAPABILITIES
-    if options.deprecate_eof:
+    if deprecate_eof:
         flags |= DEPRECATE_EOF
-    if options.attributes:
+    if attributes:
         flags |= QUERY_ATTRIBUTES
     return b"".join(
         (
@@ -42,7 +51,7 @@ def greeting(options: Options) -> bytes:
             b"\xff\x02\x00",
             (flags >> 16).to_bytes(2, "little"),
             b"\x15" + bytes(10) + CHALLENGE[1] + b"\0",
-            options.plugin.encode() + b"\0",
+            plugin.encode() + b"\0",
         )
     )
 
@@ -88,15 +97,15 @@ class Server:
     def received(self, data: bytes) -> None:
         """Take what the client sends, packet by packet."""
         self.sent += data
-        while self._taken < len(self.sent):
-            header = self.sent[self._taken : self._taken + 4]
-            size = int.from_bytes(header[:3], "little")
+        while self._taken + 4 <= len(self.sent):
+            (header,) = _HEADER.unpack_from(self.sent, self._taken)
+            size = header & MAX_PAYLOAD
             end = self._taken + 4 + size
-            if len(header) < 4 or len(self.sent) < end:
+            if len(self.sent) < end:
                 return
             payload = bytes(self.sent[self._taken + 4 : end])
             self._taken = end
-            self._sequence = header[3] + 1
+            self._sequence = (header >> 24) + 1
             if size < MAX_PAYLOAD:
                 self._packet(payload)
 
@@ -184,7 +193,7 @@ class Server:
         while True:
             piece = payload[at : at + MAX_PAYLOAD]
             length = claimed if claimed >= 0 else len(piece)
-            self._pending += length.to_bytes(3, "little") + bytes([self._sequence & 0xFF])
+            self._pending += _HEADER.pack(length | (self._sequence & 0xFF) << 24)
             self._pending += piece
             self._sequence += 1
             at += MAX_PAYLOAD

@@ -23,13 +23,11 @@ def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
-    units: list[Unit] | None = None
     if subject.limits is not None:
-        units = scan(data, resp3=subject.resp3, limits=subject.limits)
+        units = scan(data, resp3=subject.resp3, limits=subject.limits, with_tokens=False)
         _require_verdict(subject, outcome, units)
     if resource.due():
-        if units is None:
-            units = scan(data, resp3=subject.resp3, limits=CONTRACT)
+        units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
         require_linear(subject, data, units)
     elif resource.due_peak():
         require_small(subject, data)

@@ -55,14 +55,19 @@ class Refused(Exception):
     """The contract refuses the frame."""
 
 
-def scan(data: bytes, *, resp3: bool = False, limits: Limits = CONTRACT) -> list[Unit]:
-    """The outermost frames of `data`; only the last one may be incomplete or refused."""
+def scan(
+    data: bytes, *, resp3: bool = False, limits: Limits = CONTRACT, with_tokens: bool = True
+) -> list[Unit]:
+    """The outermost frames of `data`; only the last one may be incomplete or refused.
+
+    Tokens take half of the time; without them each unit has an empty list.
+    """
     units: list[Unit] = []
     at = 0
     while at < len(data):
         tokens: list[Token] = []
         try:
-            end = _frame(data, at, tokens, resp3=resp3, limits=limits)
+            end = _frame(data, at, tokens if with_tokens else None, resp3=resp3, limits=limits)
         except Refused as refused:
             units.append(_new(Unit, (at, len(data), False, str(refused), tokens)))
             break
@@ -74,7 +79,7 @@ def scan(data: bytes, *, resp3: bool = False, limits: Limits = CONTRACT) -> list
     return units
 
 
-def _frame(data: bytes, at: int, tokens: list[Token], *, resp3: bool, limits: Limits) -> int:
+def _frame(data: bytes, at: int, tokens: list[Token] | None, *, resp3: bool, limits: Limits) -> int:
     """Where the frame that starts at `at` ends; -1: bytes are missing."""
     lines = LINES3 if resp3 else LINES2
     payloads = PAYLOADS3 if resp3 else PAYLOADS2
@@ -91,29 +96,25 @@ def _frame(data: bytes, at: int, tokens: list[Token], *, resp3: bool, limits: Li
         if at >= len(data):
             return -1
         kind = data[at]
-        depth, inside, owner = len(left) - 1, kinds[-1], starts[-1]
-        key = inside in PAIRED and left[-1] % 2 == (inside == 124) and left[-1] > 1
         end = data.find(b"\r\n", at + 1)
         line = data[at + 1 : end] if end >= 0 else None
-        payload = None if line is not None else data[at + 1 :]
+        if tokens is not None:
+            inside = kinds[-1]
+            key = inside in PAIRED and left[-1] % 2 == (inside == 124) and left[-1] > 1
+            rest = None if line is not None else data[at + 1 :]
+            tokens.append(_new(Token, (kind, line, len(left) - 1, starts[-1], key, inside, rest)))
         left[-1] -= 1
         begin, at = at, end + 2
-        tokens.append(_new(Token, (kind, line, depth, owner, key, inside, payload)))
         if kind in lines:
             if line is None:
                 return -1
             _require_line(kind, line)
         elif kind in payloads:
-            length = _length(kind, line, limits.bulk)
-            if length == -2 or (length >= 0 and at + length + 2 > len(data)):
+            at = _payload(data, at, kind, _length(kind, line, limits.bulk), tokens)
+            if at < 0:
                 return -1
-            if length >= 0:
-                payload = data[at : at + length]
-                tokens[-1] = _new(Token, (kind, line, depth, owner, key, inside, payload))
-                _require_payload(kind, payload)
-                at += length + 2
         elif kind in aggregates:
-            count = _count(kind, line, depth, limits)
+            count = _count(kind, line, len(left) - 1, limits)
             if count == -2:
                 return -1
             if count >= 0:
@@ -124,6 +125,20 @@ def _frame(data: bytes, at: int, tokens: list[Token], *, resp3: bool, limits: Li
         else:
             raise Refused(f"unexpected type byte: 0x{kind:02x}")
     return at
+
+
+def _payload(data: bytes, at: int, kind: int, length: int, tokens: list[Token] | None) -> int:
+    """The place behind a payload, which the last token gets; -1: bytes are missing."""
+    if length == -1:
+        return at
+    if length == -2 or at + length + 2 > len(data):
+        return -1
+    payload = data[at : at + length]
+    if tokens is not None:
+        tokens[-1] = _new(Token, (*tokens[-1][:-1], payload))
+    if kind == 61 and payload[3:4] != b":":
+        raise Refused("invalid verbatim string")
+    return at + length + 2
 
 
 def _count(kind: int, line: bytes | None, depth: int, limits: Limits) -> int:
@@ -147,6 +162,8 @@ def _length(kind: int, line: bytes | None, limit: int) -> int:
 
 def number(line: bytes) -> int | None:
     """The 64-bit number that the contract reads from `line`; None: it is refused."""
+    if len(line) < 19 and line.isdigit():  # nearly all are, and these have room
+        return int(line)
     digits = line[1:] if line[:1] in (b"+", b"-") else line
     if not digits.isdigit():
         return None
@@ -189,11 +206,6 @@ def _is_double(line: bytes) -> bool:
     except ValueError:
         return False
     return True
-
-
-def _require_payload(kind: int, payload: bytes) -> None:
-    if kind == 61 and (len(payload) < 4 or payload[3:4] != b":"):
-        raise Refused("invalid verbatim string")
 
 
 def is_broken(unit: Unit) -> bool:

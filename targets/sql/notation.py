@@ -137,7 +137,8 @@ class _Reader:
 @functools.cache  # the same words are in the grammars of all dialects
 def _pattern(text: str) -> re.Pattern[str]:
     end = r"(?![A-Za-z0-9_$])" if re.search(r"\w\Z", text) else ""
-    return re.compile(re.escape(text) + end, re.I)
+    # A class of letters takes ten times as long to compile where case is ignored.
+    return re.compile(f"(?i:{re.escape(text)}){end}")
 
 
 def _choice(options: list[Node]) -> Node:

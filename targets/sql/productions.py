@@ -5,6 +5,7 @@ text is one of theirs, and how. See `notation.py` for how they are written down.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -78,7 +79,6 @@ class Productions:
             _require_known(name, node, rules, lexis)
         self.rules = rules
         self.lexis = lexis
-        self._heights = _heights(rules)
         self._above = _above(rules, START)
         chosen = (rules[name].items[number] for name, number in sorted(special))
         self.special = tuple(node for node in chosen if id(node) in self._above)
@@ -96,6 +96,10 @@ class Productions:
             way.add(id(through))
             through = self._above.get(id(through))
         return _Writer(self, draw, budget, self._heights, way).text(rule)
+
+    @functools.cached_property
+    def _heights(self) -> dict[int, int]:
+        return _heights(self.rules)  # slow, and a replay writes nothing
 
     def match(self, text: str, rule: str = "statement") -> Match | None:
         """How all of `text` is one of `rule`; None when it is not, or too long or deep to say."""
@@ -191,6 +195,7 @@ class _Reader:
         self._grammar = grammar
         self._text = text
         self._ends: dict[tuple[int, int], tuple[int, ...]] = {}
+        self._skipped: dict[int, int] = {}
         self._steps = 0
 
     def match(self, rule: str) -> Match | None:
@@ -202,8 +207,10 @@ class _Reader:
         return None
 
     def _skip(self, at: int) -> int:
-        found = BLANK.match(self._text, at)
-        return found.end() if found else at
+        if at not in self._skipped:
+            found = BLANK.match(self._text, at)
+            self._skipped[at] = found.end() if found else at
+        return self._skipped[at]
 
     def _after(self, node: Node, at: int) -> tuple[int, ...]:
         """Where `node` can end when it starts at `at`, blanks before it allowed."""
@@ -214,33 +221,32 @@ class _Reader:
             if self._steps > MAX_STEPS:
                 raise _TooLongError
             self._ends[key] = ()  # left recursion ends here
-            known = self._ends[key] = tuple(dict.fromkeys(self._find(node, at)))
+            known = self._ends[key] = self._find(node, at)
         return known
 
-    def _find(self, node: Node, at: int) -> Iterator[int]:
-        kind = node.kind
+    def _find(self, node: Node, at: int) -> tuple[int, ...]:
+        kind, after = node.kind, self._after
         if kind in ("text", "lexical"):
             pattern = node.pattern or self._grammar.lexis[node.text].pattern
             found = pattern.match(self._text, self._skip(at))
-            if found is not None:
-                yield found.end()
-        elif kind == "rule":
-            yield from self._after(self._grammar.rules[node.text], at)
-        elif kind == "sequence":
+            return () if found is None else (found.end(),)
+        if kind == "rule":
+            return after(self._grammar.rules[node.text], at)
+        if kind == "sequence":
             places: tuple[int, ...] = (at,)
             for item in node.items:
-                places = tuple(
-                    dict.fromkeys(end for place in places for end in self._after(item, place))
-                )
-            yield from places
-        elif kind == "choice":
-            for item in node.items:
-                yield from self._after(item, at)
-        elif kind == "optional":
-            yield from self._after(node.items[0], at)
-            yield at
-        else:
-            yield from self._repeated(node, at)
+                if len(places) == 1:
+                    places = after(item, places[0])
+                else:
+                    places = _distinct([end for place in places for end in after(item, place)])
+                if not places:
+                    break
+            return places
+        if kind == "choice":
+            return _distinct([end for item in node.items for end in after(item, at)])
+        if kind == "optional":
+            return _distinct([*after(node.items[0], at), at])
+        return tuple(self._repeated(node, at))
 
     def _repeated(self, node: Node, at: int) -> Iterator[int]:
         seen = {at} if node.least == 0 else set()
@@ -323,6 +329,10 @@ class _Reader:
             place = before
         for start, stop in reversed(way):
             yield from self._within(node.items[0], start, stop)
+
+
+def _distinct(places: list[int]) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(places) if len(places) > 1 else places)
 
 
 def _require_known(

@@ -63,7 +63,7 @@ def _contract(data: bytes, loader: Loader, expected: Checked | str | None) -> No
     if expected is None:
         return
     reason = _reason(data, expected)
-    if resource.due_peak():
+    if resource.due() or resource.due_peak():
         used = resource.peak(lambda: loader.verdicts(data))
         if used > PEAK.at(len(data)):
             raise Violation("load: memory is not bounded by the bytes given", f"{used} bytes")

@@ -40,7 +40,7 @@ WANTED: Final = (
 """An allow-list, met with what the server offers: no encryption, no compression, EOF as ever."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Greeting:
     """What a server says first."""
 
@@ -51,7 +51,7 @@ class Greeting:
     plugin: bytes
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Response:
     """What a client answers to a greeting."""
 
@@ -106,7 +106,7 @@ def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
         mask = hashlib.sha256(hashlib.sha256(once).digest() + challenge).digest()
     else:
         raise ProtocolError("no such way to prove a password")
-    return bytes(left ^ right for left, right in zip(once, mask, strict=True))
+    return (int.from_bytes(once) ^ int.from_bytes(mask)).to_bytes(len(once))
 
 
 def write_response(response: Response) -> bytes:
@@ -124,7 +124,7 @@ def write_response(response: Response) -> bytes:
     if flags & PLUGIN_AUTH:
         parts.append(response.plugin + b"\0")
     if flags & CONNECT_ATTRIBUTES:
-        pairs = b"".join(write_string(part) for pair in response.attributes for part in pair)
+        pairs = b"".join([write_string(part) for pair in response.attributes for part in pair])
         parts.append(write_integer(len(pairs)) + pairs)
     return b"".join(parts)
 

@@ -16,7 +16,7 @@ class ProtocolError(Exception):
     """The peer broke the protocol; `str()` says how, without a byte of what it sent."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Packet:
     """One packet of the wire, or several that continue each other, joined."""
 
