@@ -19,7 +19,7 @@ RECENT = ".recent"
 """Ends the name of the file with what ran before the input of a sighting."""
 MAX_RECENT_BYTES = 1 << 18
 IMPROVEMENTS = 8
-"""How often a smaller input of a known fingerprint is reported again."""
+"""Number of slightly smaller inputs of a known fingerprint that are reported."""
 
 
 class Keeper:
@@ -76,7 +76,7 @@ class Keeper:
         return mark
 
     def _improves(self, mark: str, size: int) -> bool:
-        return size < self._smallest[mark] and self._reports[mark] <= IMPROVEMENTS
+        return is_worth_it(size, self._smallest[mark], self._reports[mark] <= IMPROVEMENTS)
 
     def _report(self, mark: str, failure: Failure, data: bytes) -> None:
         self._smallest[mark] = len(data)
@@ -97,6 +97,12 @@ class Keeper:
         """Sightings per fingerprint since the last call."""
         counts, self.counts = self.counts, {}
         return counts
+
+
+def is_worth_it(size: int, smallest: int, takes_any: bool) -> bool:
+    """Whether an input of so many bytes is to replace the smallest one of its crash. One that saves
+    a fifth always is: there can be only a few dozen of those."""
+    return size < (smallest if takes_any else 0.8 * smallest)
 
 
 def let_go(error: BaseException) -> None:

@@ -11,6 +11,7 @@ import pathlib
 import time
 from collections.abc import Collection, Iterator, Sequence
 
+from fuzzfarm.harness.children.keeper import is_worth_it
 from fuzzfarm.harness.crashes import regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
@@ -28,7 +29,7 @@ from fuzzfarm.harness.runs.trials import Suspect, Trials, Verdict
 from fuzzfarm.targets.errors import FarmError
 
 IMPROVEMENTS = 3
-"""How many smaller inputs of a crash are tried in one run."""
+"""Number of slightly smaller inputs of a crash that are tried in one run."""
 OTHERS = 20
 """How many more inputs are tried while clean processes show another fingerprint."""
 
@@ -90,14 +91,16 @@ class Findings:
             self._known[key] = _Known(len(data))
         elif known.differs and known.others < OTHERS:
             known.others += 1
-        elif len(data) >= known.smallest_bytes or known.improvements >= IMPROVEMENTS:
+        elif not is_worth_it(len(data), known.smallest_bytes, known.improvements < IMPROVEMENTS):
             return
         else:
             known.smallest_bytes = len(data)
             known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(earlier.inputs, corpus, recent)
-        self._trials.add(Suspect(job, fingerprint, failure, data, earlier=before))
+        self._trials.add(
+            Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
+        )
 
     def allow(self, job: Job, fingerprint: str, size_bytes: int) -> None:
         """Have `suspect` take an input of this size, unless a smaller one failed again: all

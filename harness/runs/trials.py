@@ -106,17 +106,19 @@ class Trials:
         self._folder = folder
         self._at_once = at_once
         self._waiting: collections.deque[Suspect] = collections.deque()
+        self._later: collections.deque[Suspect] = collections.deque()
         self._running: list[_Trial] = []
         self._replayers: dict[tuple[str, int], Replayer] = {}
 
-    def add(self, suspect: Suspect) -> None:
-        """Put a suspect at the end of the queue."""
-        self._waiting.append(suspect)
+    def add(self, suspect: Suspect, *, can_wait: bool = False) -> None:
+        """Put a suspect at the end of the queue. One that `can_wait`, as a smaller input of a known
+        crash, lets all others go first."""
+        (self._later if can_wait else self._waiting).append(suspect)
 
     @property
     def pending(self) -> int:
         """Suspects without a verdict."""
-        return len(self._waiting) + len(self._running)
+        return len(self._waiting) + len(self._later) + len(self._running)
 
     @property
     def running(self) -> int:
@@ -139,8 +141,8 @@ class Trials:
                 verdicts += self._look_back(trial, outcome)
                 continue
             verdicts += self._heard(trial, outcome)
-        while self._waiting and len(self._running) < self._at_once:
-            suspect = self._waiting.popleft()
+        while (self._waiting or self._later) and len(self._running) < self._at_once:
+            suspect = (self._waiting or self._later).popleft()
             if suspect.most_tries:
                 self._running.append(self._start(suspect, 1))
             else:
@@ -209,12 +211,13 @@ class Trials:
         passed = [trial for trial in self._running if trial.search is not None]
         tried = [_not_again(trial.suspect, trial.tries) for trial in passed]
         rest = [trial.suspect for trial in self._running if trial.search is None]
-        rest += self._waiting
+        rest += (*self._waiting, *self._later)
         for replayer in self._replayers.values():
             replayer.close()
         self._replayers.clear()
         self._running.clear()
         self._waiting.clear()
+        self._later.clear()
         return tried + [_not_again(suspect, 0) for suspect in rest]
 
     def _start(self, suspect: Suspect, tries: int) -> _Trial:

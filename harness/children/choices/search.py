@@ -20,13 +20,17 @@ from fuzzfarm.harness.children.choices.internals import ConjectureData
 from fuzzfarm.harness.children.choices.provider import Recorder, pass_over_own_modules
 from fuzzfarm.harness.children.choices.shrink import shrink
 from fuzzfarm.harness.children.choices.trees import Value
-from fuzzfarm.harness.children.keeper import Keeper
+from fuzzfarm.harness.children.keeper import Keeper, let_go
 from fuzzfarm.harness.children.life import BROKE, refuse
 from fuzzfarm.harness.children.messages import Broke
 from fuzzfarm.targets import vocabulary
 
 SHRINK_S: Final = 3.0
 """CPU seconds for making the first example of a failure smaller."""
+FIRST_SHRINK_S: Final = 0.4
+"""CPU seconds of the first try at that in a hunt; each further try has twice as many."""
+HEAD_START_S: Final = 1.0
+"""CPU seconds that a hunt explores before its first try."""
 SHRINK_SHARE: Final = 0.15
 """Part of the time of a test that this may take."""
 
@@ -47,6 +51,8 @@ class Surroundings:
     """The worker was told to end: nothing that takes long goes on."""
     steady: bool = False
     """Time is told by counting."""
+    hunts: bool = False
+    """The check may have many bugs, and only seconds for all: to find goes before to shrink."""
 
     def clock(self, usual: Callable[[], float]) -> Callable[[], float]:
         """What tells seconds: the usual clock, or executions, as if each took as long."""
@@ -80,8 +86,11 @@ class Search:
         self._name = name
         self._form = form
         self._smaller = smaller
-        self._failing: list[tuple[str, bytes]] = []
-        self._shrinking_s = 0.0
+        self._failing: list[tuple[str, bytes, float]] = []
+        """Fingerprints and test cases that are to be made smaller, with the seconds for a try."""
+        self._first_s = FIRST_SHRINK_S if around.hunts else SHRINK_S
+        self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.hunts else -SHRINK_S
+        """Seconds that count against its share for shrinking."""
         self.marks: set[str] = set()
         """Fingerprints of its failures."""
         self.explorer = Explorer(
@@ -115,20 +124,21 @@ class Search:
 
     def shrink(self, spent_s: float, clock: Callable[[], float]) -> None:
         """Make the first example of a failure smaller, if that took little of the time so far."""
-        if not self._failing or self._shrinking_s > SHRINK_S + SHRINK_SHARE * spent_s:
+        if not self._failing or self._shrinking_s > SHRINK_SHARE * spent_s:
             return
-        mark, data = self._failing.pop(0)
+        mark, data, try_s = self._failing.pop(0)
         waiting, before_s = len(self._failing), clock()
         used_s = self._around.clock(time.process_time)
-        end_s = used_s() + SHRINK_S
-        keeper = _Forming(self._around.keeper, self._form)
-        self._smaller(
-            shrink(
-                *(self.explorer, keeper, mark, data),
-                lambda: self._around.stopping or used_s() > end_s,
-            )
+        end_s = used_s() + try_s
+        keeper = _Smallest(self._around.keeper, self._form)
+        best = shrink(
+            self.explorer, keeper, mark, data, lambda: self._around.stopping or used_s() > end_s
         )
+        keeper.hand_over()
+        self._smaller(best)
         del self._failing[waiting:]  # what came up on the way was kept, and is small already
+        if used_s() > end_s and try_s < SHRINK_S:
+            self._failing.append((mark, best, 2 * try_s))
         self._shrinking_s += clock() - before_s
 
     def _record(self) -> Recorder | None:
@@ -147,23 +157,32 @@ class Search:
             mark = self._around.keeper.mark_of(error)
             if mark not in self.marks:  # new to this test, if not to the worker
                 self.marks.add(mark)
-                self._failing.append((mark, told))
+                self._failing.append((mark, told, self._first_s))
                 self._smaller(told)
         except BaseException:  # our own bug: it must not look like one of the subject
             self._around.channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
 
 
-class _Forming:
-    """A keeper of test cases in the form in which they are kept."""
+class _Smallest:
+    """A keeper of the smallest failing test case alone: a run tries only a few of one crash."""
 
     def __init__(self, keeper: Keeper, form: Form) -> None:
         self._keeper, self._form = keeper, form
+        self._best: tuple[BaseException, bytes] | None = None
         self.mark_of = keeper.mark_of
 
-    def keep(self, error: BaseException, data: bytes) -> str | None:
-        """Fingerprint of a failure that was kept, as `Keeper.keep` says it."""
-        return self._keeper.keep(error, self._form(data))
+    def keep(self, error: BaseException, data: bytes) -> None:
+        """Note a failure; of equal sizes the shrinker's later one is the simpler."""
+        let_go(error)
+        formed = self._form(data)
+        if self._best is None or len(formed) <= len(self._best[1]):
+            self._best = error, formed
+
+    def hand_over(self) -> None:
+        """Have the worker's keeper report it."""
+        if self._best is not None:
+            self._keeper.keep(*self._best)
 
 
 def words() -> list[Value]:
