@@ -193,14 +193,14 @@ def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -
 
 
 def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, heard: Heard) -> None:
-    """Each only when it is smaller than all before, and a bounded number of them."""
+    """Each only when it is smaller than all before, and after a few only when it saves a fifth."""
     keeper = Keeper(heard.channel, tmp_path, (__name__,))
     sizes = range(60, 20, -1)
     for size in sizes:
         keep(keeper, b"a" * size)
         keep(keeper, b"a" * 61)
     kept = [len(Path(message.input).read_bytes()) for message in heard.messages()]
-    assert kept == list(sizes)[: 1 + IMPROVEMENTS]
+    assert kept == [*sizes[: 1 + IMPROVEMENTS], 41, 32, 25]
     assert sum(keeper.take_counts().values()) == 2 * len(sizes)
 
 
