@@ -106,10 +106,11 @@ def _plain_s(item: Selected, folder: pathlib.Path) -> float:
         str(folder / "spec.json"),
     ]
     began_s = time.monotonic()
-    with _running(command, variables(command[0]), (theirs,)):
+    with _running(command, variables(command[0]), (theirs,)) as child:
         os.close(theirs)
         with open(events, "rb") as lines:  # noqa: PTH123 - pathlib opens no descriptors
             line = lines.readline()
+        child.kill()  # libFuzzer's handler of SIGTERM can deadlock
         _must_be(line, f"plain atheris on {item.name}")
         return float(json.loads(line)["at_s"]) - began_s
 
