@@ -59,6 +59,8 @@ def check(data: bytes, subject: Implementation) -> None:
     """
     text, choices = read(data)
     name = choices.choice(tuple(subject.operations))
+    if name == "walk":  # it asks each token about all others: only the parsing is the subject's
+        name = "parse"
     grown = choices.choice((_whole, _marked, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
     if resource.steady or resource.every >= resource.NEVER:

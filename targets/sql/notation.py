@@ -138,7 +138,7 @@ class _Reader:
 def _pattern(text: str) -> re.Pattern[str]:
     end = r"(?![A-Za-z0-9_$])" if re.search(r"\w\Z", text) else ""
     # A class of letters takes ten times as long to compile where case is ignored.
-    return re.compile(f"(?i:{re.escape(text)}){end}")
+    return re.compile(f"(?ai:{re.escape(text)}){end}")
 
 
 def _choice(options: list[Node]) -> Node:

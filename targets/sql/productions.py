@@ -18,7 +18,10 @@ MAX_STEPS: Final = 60_000
 """Steps after which a text counts as not one of the grammar's."""
 MAX_DEPTH: Final = 9
 
-BLANK: Final = re.compile(r"(?:\s+|/\*(?:[^*]|\*(?!/))*\*/|--(?:[^\S\n][^\n]*)?(?:\n|\Z))*")
+BLANK: Final = re.compile(
+    r"(?:[ \t\r\n]+|/\*(?:(?!/\*|\*/)[\s\S])*\*/|--(?:[ \t\r][^\n]*)?(?:\n|\Z))*"
+)
+"""White space and comments that all dialects agree on: in some, comments nest."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -27,6 +30,11 @@ class Lexical:
 
     pattern: re.Pattern[str]
     samples: tuple[str, ...]
+
+    def __post_init__(self) -> None:
+        """Take digits and letter case as those of ASCII: no vendor documents others."""
+        flags = self.pattern.flags & ~re.UNICODE | re.ASCII
+        object.__setattr__(self, "pattern", re.compile(self.pattern.pattern, flags))
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)

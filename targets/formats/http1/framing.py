@@ -95,10 +95,12 @@ def _length(notes: Notes, lines: list[bytes]) -> int:
     for value in values:
         if re.fullmatch(rb"[0-9]+", value) is None:
             notes.note("Content-Length that is not digits", oddness(value))
-    if len(set(map(int, values))) > 1:
+    numbers = {value.lstrip(b"0") or b"0" for value in values}
+    if len(numbers) > 1:
         notes.note("Content-Length with different values")
     if len(values) > 1:
         notes.note("Content-Length repeated alike")
     if len(values[0]) > _MANY_DIGITS:
         notes.note("Content-Length of many digits")
-    return int(values[0])
+    # `int` refuses thousands of digits; a hundred are as far beyond any body.
+    return int(values[0].lstrip(b"0")[:100] or b"0")

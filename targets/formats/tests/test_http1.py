@@ -105,6 +105,12 @@ def test_bodies_are_as_long_as_the_rfc_says(stream: bytes, bodies: list[bytes]) 
     assert [message.body for message in reference.read(stream).messages] == bodies
 
 
+@pytest.mark.parametrize(("digit", "bodies"), [(b"0", [b"abc"]), (b"9", [])])
+def test_a_length_may_have_more_digits_than_python_reads(digit, bodies) -> None:
+    stream = HEAD + b"Content-Length: " + digit * 5000 + b"3\r\n\r\nabc"
+    assert [message.body for message in reference.read(stream).messages] == bodies
+
+
 def test_a_body_is_not_read_by_a_client_that_asked_for_the_head() -> None:
     """The view decides: a response to HEAD ends with its head."""
     (message,) = reference.read(OK + b"Content-Length: 2\r\n\r\n", "HEAD").messages

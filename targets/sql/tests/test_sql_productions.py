@@ -138,3 +138,13 @@ def test_an_alternative_that_is_asked_for_is_written() -> None:
     draw = drawing.from_random(random.Random(1))
     made = [rules.write(draw, budget=0, through=node) for node in rules.special]
     assert sorted(made) == ["A C", "A C D"]
+
+
+@pytest.mark.parametrize(
+    ("usual", "odd"),
+    [("I", "\u0130"), ("S", "\u017f"), ("7", "\u0667"), (" ", "\u3000"), ("k1", "/*")],
+)
+def test_what_only_python_takes_for_the_same_is_not_documented(usual, odd) -> None:
+    text = "SELECT DISTINCT 7 /* k1 */ FROM t1"
+    assert grammar("postgres").match(text) is not None
+    assert grammar("postgres").match(text.replace(usual, odd)) is None
