@@ -17,7 +17,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TextIO
 
 from fuzzfarm.harness.children import last_input, limits, start, strays
 from fuzzfarm.harness.children.channel import Channel
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 BROKE = 70
 PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
+OUTLINE = "outline.txt"
+"""File beside it with the parts of a machine's `Outline`, in hexadecimal, one in each line."""
 
 
 def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
@@ -83,10 +85,17 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
 
 def telling(case: Tells, path: pathlib.Path) -> Callable[[bytes, Any], None]:
     """Runs a test case and writes what it does to `path`, line by line: it may be the last."""
+    from fuzzfarm.harness.children.choices.outline import Outline  # it imports Hypothesis
+
+    def write(said: object, program: TextIO) -> None:
+        if isinstance(said, Outline):
+            path.with_name(OUTLINE).write_text("\n".join(map(bytes.hex, said.parts())), "ascii")
+        else:
+            print(said, file=program)
 
     def run(data: bytes, _subject: object) -> None:
         with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
-            case.tell(data, lambda line: print(line, file=program))
+            case.tell(data, lambda said: write(said, program))
 
     return run
 

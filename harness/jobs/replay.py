@@ -14,7 +14,7 @@ import time
 
 from fuzzfarm.harness.children import messages
 from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Message, Refused
-from fuzzfarm.harness.children.replay import PROGRAM
+from fuzzfarm.harness.children.replay import OUTLINE, PROGRAM
 from fuzzfarm.harness.children.vigil import BEYOND_S
 from fuzzfarm.harness.children.watch import SWALLOWED
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
@@ -144,6 +144,11 @@ class Replayer:
             looked = f"; it was looked for from {pathlib.Path.cwd()}" if self._is_given else ""
             raise kind(f"{outcome.refused}{looked}")
         return outcome
+
+    def outline(self) -> list[bytes]:
+        """Parts of the `Outline` of the last input; none unless a machine ran it and survived."""
+        path = self._folder / OUTLINE
+        return [*map(bytes.fromhex, path.read_text("ascii").split())] if path.exists() else []
 
     def close(self) -> None:
         """End the child and whatever it runs; there is no outcome."""

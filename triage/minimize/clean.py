@@ -21,6 +21,11 @@ class Clean:
         """How one execution of `data` ends; FarmError when it cannot take place."""
         return self._replayer(0).run(data)
 
+    def outline(self, data: bytes) -> list[bytes]:
+        """The beginning and the steps of a machine's test case, as one execution shows them."""
+        self.run(data)
+        return self._replayer(0).outline()
+
     def repeat(
         self, data: bytes, times: int, at_once: int, stop: Callable[[], bool]
     ) -> Sequence[Outcome]:

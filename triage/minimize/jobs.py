@@ -31,7 +31,7 @@ from fuzzfarm.triage.minimize.reducer import passes
 from fuzzfarm.triage.minimize.search import Search, TimeIsUp, shortlex
 
 if TYPE_CHECKING:
-    from fuzzfarm.triage.minimize.formats.cases import Cases
+    from fuzzfarm.triage.minimize.formats.cases import Cases, Outline
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 
 TRIES = 3
@@ -169,7 +169,9 @@ class _Work:
         if last.failure is None or mark != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
-        order = self._read(rows.split(data))
+        # An outline costs an execution, which for a hang is its whole time limit.
+        outline = None if last.failure.kind in ("hang", "death") else self._clean.outline
+        order = self._read(rows.split(data), outline)
         resume = self._options.resume
         if resume is not None and resume != data:
             self._holds(resume)
@@ -192,9 +194,9 @@ class _Work:
         )
         return self._result(data, self._sure, replays, complete=complete, interrupted=interrupted)
 
-    def _read(self, inputs: Sequence[bytes]) -> Order | None:
+    def _read(self, inputs: Sequence[bytes], outline: Outline | None) -> Order | None:
         """Choose the passes that suit the inputs; their order, where that is one of its own."""
-        cases = _cases(self._check, inputs[-1])
+        cases = _cases(self._check, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
         order = None if cases is None else cases.order
         if len(inputs) == 1:
@@ -327,7 +329,7 @@ def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:
     yield Way(dataclasses.replace(want, limit_s=timeout_s), apart=True)
 
 
-def _cases(check: Check, data: bytes) -> Cases | Dialogs | None:
+def _cases(check: Check, data: bytes, outline: Outline | None) -> Cases | Dialogs | None:
     """The form of a check's inputs, if they are dialogs, or test cases of Hypothesis."""
     if isinstance(check, Wire):
         from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
@@ -338,7 +340,7 @@ def _cases(check: Check, data: bytes) -> Cases | Dialogs | None:
     from fuzzfarm.triage.minimize.formats.cases import Cases
 
     name, end, _ = data.partition(b"\0")
-    return Cases(name + end) if isinstance(check, Tests) else Cases()
+    return Cases(name + end if isinstance(check, Tests) else b"", outline)
 
 
 def _hints(job: Job) -> Hints:

@@ -7,6 +7,7 @@ built on `StateForActualGivenExecution.execute_once`, which is used here in the 
 from __future__ import annotations
 
 import collections
+import contextlib
 import inspect
 import sys
 from collections.abc import Callable, Sequence
@@ -19,6 +20,7 @@ from hypothesis.reporting import with_reporter
 
 from fuzzfarm.harness.children import strays
 from fuzzfarm.harness.children.choices.internals import ConjectureData, Status, rules_of
+from fuzzfarm.harness.children.choices.outline import Outline
 from fuzzfarm.targets import hypotheses
 from fuzzfarm.targets.kinds import Machine, Property
 
@@ -66,9 +68,16 @@ class Case:
 
     def narrate(self, choices: Sequence[Any], say: Callable[[object], None]) -> None:
         """Run the test case that these choices make, and say line by line what runs: arguments, or
-        steps."""
-        with with_reporter(say):
-            self._once(ConjectureData.for_choices(choices), is_final=True, **self._printing)
+        steps. The last thing that is said of a machine is no line, but its `Outline`."""
+        data = ConjectureData.for_choices(choices)
+        outline = Outline(data) if self.rules else None
+        try:
+            with with_reporter(say):
+                self._once(data, is_final=True, **self._printing)
+        finally:
+            if outline is not None:
+                with contextlib.suppress(MemoryError):  # the subject holds all that it may have
+                    say(outline)
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that `stored` describes; bytes that describe none do nothing."""

@@ -16,6 +16,7 @@ from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.internal.conjecture.shrinker import sort_key
 from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.reflection import function_digest, nicerepr
+from hypothesis.stateful import Rule, RuleStrategy
 
 
 def rules_of(test: Any) -> frozenset[str]:
@@ -39,6 +40,8 @@ __all__ = [
     "DataObserver",
     "HypothesisProvider",
     "InterestingOrigin",
+    "Rule",
+    "RuleStrategy",
     "RunIsComplete",
     "Status",
     "choice_permitted",

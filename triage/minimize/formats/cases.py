@@ -11,7 +11,7 @@ import functools
 import itertools
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from hypothesis.database import choices_from_bytes, choices_to_bytes
@@ -30,6 +30,8 @@ from fuzzfarm.triage.minimize.search import RANKS
 
 Choices = tuple[Any, ...]
 """Bools, whole numbers, floats, texts and bytes, as a test drew them."""
+Outline = Callable[[bytes], list[bytes]]
+"""Function from a machine's test case to the stored choices of its beginning and of each step."""
 
 COUNTS_UP_TO = 64
 """Choices of a test case in which any number may be the count of what follows it."""
@@ -46,6 +48,7 @@ class Cases:
     """The format of stored test cases; `head` stands before the choices: which test they are of."""
 
     head: bytes = b""
+    outline: Outline | None = None
     name: str = "choices"
 
     def parse(self, case: bytes) -> Choices:
@@ -70,15 +73,46 @@ class Cases:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """All passes, coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
-            *(steps, cut_tail, blocks, counted, windows, pairs),
+            *(self._steps, cut_tail, blocks, counted, windows, pairs),
             *(numbers, together, contents),
         )
         return tuple(compose(self, pass_) for pass_ in several)
 
+    def _steps(self, problem: Problem[Choices]) -> None:
+        """Leave out whole steps of a machine. Any other cut shifts what later steps read, and a
+        slow machine has time for few tries."""
+        told = self.outline(self.dumps(problem.current)) if self.outline else []
+        parts = [tuple(choices_from_bytes(part) or ()) for part in told]
+        plain = tuple(itertools.chain(*parts))
+        if parts and (plain == problem.current or problem.is_interesting(plain)):
+            _known_steps(problem, parts[0], parts[1:])
+        else:
+            _guessed_steps(problem)
 
-def steps(problem: Problem[Choices]) -> None:
-    """Leave out whole steps of a machine. Any other cut shifts what later steps read, and a slow
-    machine has time for few tries."""
+
+def _known_steps(problem: Problem[Choices], beginning: Choices, steps: list[Choices]) -> None:
+    """Try each step alone; else leave out runs of steps, until not one can go."""
+
+    def joined(numbers: list[int]) -> Choices:
+        case = tuple(itertools.chain(beginning, *(steps[number] for number in numbers)))
+        return case if numbers[-1] == len(steps) - 1 else (*case[:-1], True)  # the machine stops
+
+    kept = list(range(len(steps)))
+    if problem.first(joined([number]) for number in reversed(kept)) is not None:
+        return
+    size = len(kept) // 2
+    while size:
+        ways = [kept[:at] + kept[at + size :] for at in range(0, len(kept), size)]
+        found = problem.first(map(joined, ways))
+        if found is None:
+            size //= 2
+        else:
+            kept = ways[found]
+            size = min(size, len(kept) // 2)
+
+
+def _guessed_steps(problem: Problem[Choices]) -> None:
+    """Leave out what looks like steps, where no execution tells them."""
     size = len(_step_starts(problem.current)) // 2
     while size:
         number = 0
