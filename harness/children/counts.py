@@ -57,7 +57,9 @@ _files: Final[dict[tuple[str, int], list[Branch]]] = {}
 """Path of a source file, and the number of its branches → its branches."""
 _found: Final[list[Branch]] = []
 """Branches that were just reached for the first time."""
-_reached: Final[dict[Branch, None]] = {}
+_reached: Final[list[Branch]] = []
+_known: Final[set[Branch]] = set()
+"""The reached branches once more: a list is quicker to go through, a set to ask."""
 _rows: Final[dict[int, _Row]] = {}
 """Number of its first counter → row."""
 _start = 0
@@ -85,6 +87,7 @@ def begin(start: int) -> None:
         branch.hits = branch
     _found.clear()
     _reached.clear()
+    _known.clear()
     _rows.clear()
 
 
@@ -119,9 +122,10 @@ def _take_in() -> None:
     """Give counters to the branches that were reached for the first time."""
     while _found:
         branch = _found.pop()
-        if branch.hits is branch or branch in _reached:  # interrupted, or reached by two threads
+        if branch.hits is branch or branch in _known:  # interrupted, or reached by two threads
             continue
-        _reached[branch] = None
+        _known.add(branch)
+        _reached.append(branch)
         if _start:
             row = _row_with_room()
             row.view, row.branches = row.room[: len(row.branches) + 1], [*row.branches, branch]

@@ -28,7 +28,7 @@ MALFORMED: Final = _Anything("MALFORMED")
 """A value that no server sends in such a column: the client may also refuse it."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Answer:
     """One result of a command, as its user sees it; None: the client does not say."""
 

@@ -22,7 +22,7 @@ MAX_COLUMNS: Final = 4096
 """MySQL's own limit of columns in a table or result."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Column:
     """Of a column definition, what its values depend on."""
 
@@ -35,7 +35,7 @@ class Column:
     """Names of database and table, which clients decode too."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Ok:
     """No rows."""
 
@@ -55,7 +55,7 @@ class Failed:
     text: bytes
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Table:
     """Columns, and rows of raw values: None is NULL."""
 
@@ -79,7 +79,7 @@ class Prepared:
 Result = Ok | Failed | Table | Prepared
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Reply:
     """What the server says to one command: packets `start` to `end`, and the ends of lists."""
 

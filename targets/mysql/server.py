@@ -73,7 +73,7 @@ class Server:
         self._own = 0
         """Packets of the own start that were sent."""
         self._start = _start_packets(dialog)
-        self._replies = scan.replies(dialog, self._start)
+        self._replies: tuple[scan.Reply, ...] | None = None
         self._reply = 0
         self._sequence = 0
         self._flags = 0
@@ -87,7 +87,9 @@ class Server:
 
     @property
     def replies(self) -> tuple[scan.Reply, ...]:
-        """What it has to say."""
+        """The replies of the dialog, read when first needed: many logins fail before."""
+        if self._replies is None:
+            self._replies = scan.replies(self._dialog, self._start)
         return self._replies
 
     def begin(self) -> None:
@@ -173,9 +175,9 @@ class Server:
                 return
 
     def _next_reply(self) -> None:
-        if self._reply >= len(self._replies):
+        if self._reply >= len(self.replies):
             return
-        reply = self._replies[self._reply]
+        reply = self.replies[self._reply]
         self._reply += 1
         deprecated = bool(self._flags & DEPRECATE_EOF) and self._dialog.options.deprecate_eof
         for index in range(reply.start, reply.end):

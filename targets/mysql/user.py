@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
+import hashlib
 from typing import Final
 
 from fuzzfarm.targets.mysql.dialog import Options
@@ -27,3 +29,10 @@ SHORT: Final = User()
 def user(options: Options) -> User:
     """Who connects in a dialog."""
     return LONG if options.long_names else SHORT
+
+
+@functools.lru_cache(maxsize=16)
+def hashed(algorithm: str, password: bytes) -> tuple[bytes, bytes]:
+    """The digest of a password, and the digest of that."""
+    once = hashlib.new(algorithm, password).digest()
+    return once, hashlib.new(algorithm, once).digest()

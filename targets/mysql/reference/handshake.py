@@ -14,6 +14,7 @@ from fuzzfarm.targets.mysql.reference.packets import (
     write_integer,
     write_string,
 )
+from fuzzfarm.targets.mysql.user import hashed
 
 CONNECT_WITH_DB: Final = 0x8
 PROTOCOL_41: Final = 0x200
@@ -99,11 +100,11 @@ def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
         return b""
     challenge = challenge[:20]
     if plugin == b"mysql_native_password":
-        once = hashlib.sha1(password).digest()
-        mask = hashlib.sha1(challenge + hashlib.sha1(once).digest()).digest()
+        once, twice = hashed("sha1", password)
+        mask = hashlib.sha1(challenge + twice).digest()
     elif plugin == b"caching_sha2_password":
-        once = hashlib.sha256(password).digest()
-        mask = hashlib.sha256(hashlib.sha256(once).digest() + challenge).digest()
+        once, twice = hashed("sha256", password)
+        mask = hashlib.sha256(twice + challenge).digest()
     else:
         raise ProtocolError("no such way to prove a password")
     return (int.from_bytes(once) ^ int.from_bytes(mask)).to_bytes(len(once))

@@ -29,7 +29,7 @@ class ServerError(Exception):
         self.text = text
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class Field:
     """A column definition."""
 
@@ -41,7 +41,7 @@ class Field:
     length: int
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
 class ResultSet:
     """One result; `fields` empty: an OK packet, whose numbers are there instead of rows."""
 
