@@ -29,6 +29,8 @@ _SIGNS: Final = tuple(
         (r".*expected string or bytes-like.*", "match() search() fullmatch() sub() findall()"),
         (r".*bytes? must be in range.*", "bytes() bytearray() append() []="),
         (r"OverflowError: .*(?:too big to convert|to unsigned)", "to_bytes()"),
+        (r".*cannot be interpreted as an integer", "range() chr() bytes() bytearray() read()"),
+        (r"OverflowError: .*index-sized integer", "read() recv() bytes() bytearray() *"),
         (r".*not (?:all arguments converted|enough arguments for format).*", "%"),
         (r"UnboundLocalError: .*variable '(\w+)'.*", r"\1"),
         (r"ZeroDivisionError: .*", "/ // % divmod()"),
