@@ -12,7 +12,7 @@ import shlex
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.crashes.store import Crash, load
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -28,6 +28,9 @@ from fuzzfarm.triage.minimize.stored import minimize_crash
 
 MINIMIZE_S = 20.0
 """Wall seconds to make the input small; what is reached by then is shown."""
+FEW_TRIES = 50
+"""Executions below which that time was too short, as where each failure waits for a time-out: the
+input then gets three times as much."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -86,11 +89,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
         return Hunt(found.name, fault, seconds=seconds, executions=executions)
     known = load(home, crash.crash)
     if terms.minimizes:
-        reduction = Reduction(seconds=MINIMIZE_S, parallel=terms.parallel)
-        minimized = minimize_crash(home, registry, known, reduction, _say_nothing)
-        if minimized.result.interrupted:
-            raise KeyboardInterrupt  # it was meant for all hunts
-        known = minimized.crash
+        known = _small(home, registry, known, terms.parallel)
     example = known.example
     is_drawn = not isinstance(found.target.checks[known.checks[0]], OfBytes)
     return Hunt(
@@ -104,6 +103,19 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
         without=_fails_without(home, registry, example.selection, example.data),
         program=tuple(example.failure.text.partition("\n\n")[0].splitlines()) if is_drawn else (),
     )
+
+
+def _small(home: Home, registry: Registry, crash: Crash, parallel: int) -> Crash:
+    """The crash with its input made small."""
+    for seconds in (MINIMIZE_S, 3 * MINIMIZE_S):
+        reduction = Reduction(seconds=seconds, parallel=parallel)
+        minimized = minimize_crash(home, registry, crash, reduction, _say_nothing)
+        crash, result = minimized.crash, minimized.result
+        if result.interrupted:
+            raise KeyboardInterrupt  # it was meant for all hunts
+        if result.complete or result.executions >= FEW_TRIES:
+            break
+    return crash
 
 
 def _first_crash(
