@@ -29,7 +29,7 @@ class Want:
     fingerprint: str = ""
     """Fingerprint of the failure that `named` gives; empty: it passed."""
     limit_s: float = 1.0
-    """CPU seconds after which a candidate counts as a hang."""
+    """Seconds of CPU time, or of sleep, after which a candidate counts as a hang."""
     measure: bool = True
     """Measure each execution, as a replay does; else none, which is many times as fast."""
     splits: tuple[str, ...] = ()

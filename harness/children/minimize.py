@@ -245,7 +245,9 @@ class Warden:
     # Both
 
     def _vigil(self, pid: int, memory_bytes: int = 0) -> Vigil:
-        return Vigil(pid, self._shared, self._want.limit_s, memory_bytes, self._asleep)
+        # A check may wait for a reply that never comes, and fail only then.
+        asleep = max(self._asleep, int(self._want.limit_s / LOOK_S))
+        return Vigil(pid, self._shared, self._want.limit_s, memory_bytes, asleep)
 
     def _fork(self, run: Callable[[], object]) -> int:
         pid = os.fork()

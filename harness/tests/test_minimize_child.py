@@ -26,6 +26,7 @@ EXAMPLES = {
         """
         import itertools
         import os
+        import threading
 
         calls = 0
 
@@ -39,7 +40,9 @@ EXAMPLES = {
             def subject(data):
                 global calls
                 calls += 1
-                if data == b"one":
+                if data == b"late":
+                    threading.Event().wait(1.6)
+                if data in (b"one", b"late"):
                     one(data)
                 if data == b"other":
                     other(data)
@@ -191,6 +194,11 @@ def test_what_is_cancelled_is_not_finished(child: Child, apart: bool) -> None:
     child.want(Want(mark_of(child, b"one")))
     child.cancel_below(1000)
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
+
+
+def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> None:
+    child.want(Want(mark_of(child, b"one"), limit_s=60))
+    assert child.tried(b"late", apart=True) == (0, 1)
 
 
 def test_it_ends_when_nobody_asks_any_more(child: Child) -> None:
