@@ -12,7 +12,9 @@ import shlex
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes.store import Crash, load
+from fuzzfarm.harness.crashes.crash import Crash, Example
+from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -24,13 +26,10 @@ from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import OfBytes
 from fuzzfarm.targets.registry import Found, Registry
 from fuzzfarm.triage.minimize.jobs import Options as Reduction
-from fuzzfarm.triage.minimize.stored import minimize_crash
+from fuzzfarm.triage.minimize.jobs import minimize_job
 
 MINIMIZE_S = 20.0
 """Wall seconds to make the input small; what is reached by then is shown."""
-FEW_TRIES = 50
-"""Executions below which that time was too short, as where each failure waits for a time-out: the
-input then gets three times as much."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -88,10 +87,11 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     if crash is None:
         return Hunt(found.name, fault, seconds=seconds, executions=executions)
     known = load(home, crash.crash)
-    if terms.minimizes:
-        known = _small(home, registry, known, terms.parallel)
-    example = known.example
     is_drawn = not isinstance(found.target.checks[known.checks[0]], OfBytes)
+    example = known.example
+    if terms.minimizes:
+        reduction = Reduction(seconds=MINIMIZE_S, parallel=terms.parallel, by_kind=is_drawn)
+        example = _small(home, registry, known, reduction)
     return Hunt(
         target=found.name,
         fault=fault,
@@ -105,17 +105,16 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     )
 
 
-def _small(home: Home, registry: Registry, crash: Crash, parallel: int) -> Crash:
-    """The crash with its input made small."""
-    for seconds in (MINIMIZE_S, 3 * MINIMIZE_S):
-        reduction = Reduction(seconds=seconds, parallel=parallel)
-        minimized = minimize_crash(home, registry, crash, reduction, _say_nothing)
-        crash, result = minimized.crash, minimized.result
-        if result.interrupted:
-            raise KeyboardInterrupt  # it was meant for all hunts
-        if result.complete or result.executions >= FEW_TRIES:
-            break
-    return crash
+def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
+    """The example of the crash, with its input made small."""
+    job = cases.job_of(cases.of_crash(crash, registry), registry, home)
+    result = minimize_job(job, crash.data, home.run("small"), options=reduction)
+    if result.interrupted:
+        raise KeyboardInterrupt  # it was meant for all hunts
+    if result.failure is None:
+        return crash.example
+    told = title(result.failure, crash.example.own)
+    return dataclasses.replace(crash.example, data=result.data, failure=result.failure, title=told)
 
 
 def _first_crash(
@@ -153,7 +152,3 @@ def _fails_without(home: Home, registry: Registry, selection: str, data: bytes) 
     job = cases.job_of(cases.Case(data, plain), registry, home)
     with cases.replaying(home, job) as replays:
         return replays.run(data).failure is not None
-
-
-def _say_nothing(_progress: object) -> None:
-    """Hunts are told as rows of a table."""

@@ -27,13 +27,30 @@ class Want:
     """What is looked for, and how candidates run."""
 
     fingerprint: str = ""
-    """Fingerprint of the failure that `named` gives; empty: it passed."""
+    """Name of the failure, as `name_of` gives it; empty: it passed."""
     limit_s: float = 1.0
     """Seconds of CPU time, or of sleep, after which a candidate counts as a hang."""
     measure: bool = True
     """Measure each execution, as a replay does; else none, which is many times as fast."""
     splits: tuple[str, ...] = ()
     """Texts by which persons told parts of the crash from the rest."""
+    by_kind: bool = False
+    """Whether all failures of one kind, such as `oracle` or `hang`, have one name."""
+
+    def name_of(self, failure: Failure, own: tuple[str, ...]) -> str:
+        """The fingerprint, followed by the first of `splits` that is in its messages or functions;
+        `own` are the subject's packages."""
+        if self.by_kind:
+            return failure.kind
+        mark = fingerprint(failure, own)
+        if self.splits:
+            links = (failure, *failure.chain)
+            frames = [f"{frame.module}.{frame.function}" for link in links for frame in link.frames]
+            text = "\n".join([*(link.message for link in links), *frames])
+            for where in self.splits:
+                if where in text:
+                    return f"{mark}|split {where}"
+        return mark
 
 
 class Batch:
@@ -67,16 +84,3 @@ def read_into(place: memoryview, orders: int) -> memoryview | None:
             return None
         at += count
     return place
-
-
-def named(failure: Failure, own: tuple[str, ...], splits: tuple[str, ...] = ()) -> str:
-    """The fingerprint, followed by the first of `splits` that is in its messages or functions."""
-    mark = fingerprint(failure, own)
-    if splits:
-        links = (failure, *failure.chain)
-        frames = [f"{frame.module}.{frame.function}" for link in links for frame in link.frames]
-        text = "\n".join([*(link.message for link in links), *frames])
-        for where in splits:
-            if where in text:
-                return f"{mark}|split {where}"
-    return mark

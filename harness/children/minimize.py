@@ -32,7 +32,6 @@ from fuzzfarm.harness.children.batches import (
     WANT,
     Batch,
     Want,
-    named,
     read_into,
 )
 from fuzzfarm.harness.children.channel import Channel
@@ -323,7 +322,7 @@ class Warden:
         return self._mark(Failure("memory", failure.type, frames=failure.frames))
 
     def _mark(self, failure: Failure) -> str:
-        return named(failure, self._own, self._want.splits)
+        return self._want.name_of(failure, self._own)
 
     def _mention(self, batch: Batch, index: int, mark: str, size: int) -> None:
         """Speak of another crash: when it is new here, and when an input is half as large."""

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness.children.batches import CAPACITY, Want, named
+from fuzzfarm.harness.children.batches import CAPACITY, Want
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
@@ -59,6 +59,9 @@ class Options:
     splits: tuple[str, ...] = ()
     """Texts by which persons told parts of this crash from the rest: its parts are other crashes.
     """
+    by_kind: bool = False
+    """Whether any failure of the same kind will do: where the subject has one bug only, another
+    symptom of it may need less."""
     clock: Callable[[], float] = time.monotonic
     """What the seconds are counted on."""
 
@@ -156,6 +159,7 @@ class _Work:
         stack.callback(self._clean.close)
         self._job = job
         self._passes: tuple[Pass[bytes], ...] = ()
+        self._want = Want(splits=options.splits, by_kind=options.by_kind)
         self._wanted = ""
         self._sure = b""
         """The smallest input that failed in a clean process."""
@@ -217,7 +221,7 @@ class _Work:
 
     def _reduce(self, search: Search, kind: str) -> bool:
         """Whether nothing can be made smaller any more. Leaves what holds in `_sure`."""
-        want = Want(self._wanted, splits=self._options.splits)
+        want = dataclasses.replace(self._want, fingerprint=self._wanted)
         alone = len(rows.split(self._sure)) > 1  # what others left behind would count as well
         for way in _ways(kind, want, self._check.timeout_s):
             if alone and not way.apart:
@@ -296,7 +300,7 @@ class _Work:
 
     def _mark(self, outcome: Outcome) -> str | None:
         failure = outcome.failure
-        return None if failure is None else named(failure, self._own, self._options.splits)
+        return None if failure is None else self._want.name_of(failure, self._own)
 
     def _others(self) -> Iterator[Other]:
         """Other crashes that were met, as far as clean processes show them too."""

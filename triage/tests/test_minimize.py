@@ -78,6 +78,12 @@ def test_other_crashes_are_kept_and_never_accepted(home: pathlib.Path) -> None:
     assert result.fingerprint not in marks
 
 
+def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> None:
+    result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100, Options(by_kind=True))
+    assert result.data in (b"A", b"C")
+    assert result.failed == result.tries
+
+
 def test_bugs_of_one_function_are_told_apart_by_what_they_say(home: pathlib.Path) -> None:
     """One statement raises both: neither is taken for the other, nor hides it."""
     result = minimized(job_of("says:read", home), b"BBBB" + NOISE + b"A" + NOISE + b"B")
