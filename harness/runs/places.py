@@ -94,7 +94,7 @@ class Places:
                 continue
             surplus = len(self.active()) > places
             over = crowded and self.turns.is_over(index)
-            if running.ready and (surplus or over) and running.worker is not None:
+            if (surplus or over) and running.ready and running.has_worked and running.worker:
                 running.worker.pause()
                 self.turns.end(index, running.discovered)
         active = self.active()

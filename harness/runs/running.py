@@ -141,6 +141,13 @@ class Running:
         return 0 if self._inherited is None else self.totals.features - self._inherited
 
     @property
+    def has_worked(self) -> bool:
+        """Whether an execution has begun, even if the worker has not said so yet."""
+        if self.totals.executions or self.worker is None:
+            return self.totals.executions > 0
+        return self.ready and last_input.executions(self.worker.folder) > 0
+
+    @property
     def waited_s(self) -> float:
         """Wall seconds since its worker was asked for; 0 once one was ready."""
         waits = self.started and self.start_s is None
@@ -285,8 +292,7 @@ class Running:
         apart, self._apart = self._apart, False
         code, pid = self._died or (worker.ended() or 0, worker.pid)
         failure, data = worker.death(code), last_input.read(worker.folder)
-        executed = self._before + last_input.executions(worker.folder)
-        self.totals.executions = max(self.totals.executions, executed)
+        self._count(worker)
         if ended:
             self.discard()
         self._before = self.totals.executions
@@ -305,6 +311,16 @@ class Running:
                     2,
                 )
         return Death(pid, cause_of(code), failure, data)
+
+    def finish(self) -> None:
+        """Close a worker that was stopped; what it executed since it last spoke counts, too."""
+        if self.worker is not None and self.ready:
+            self._count(self.worker)
+        self.discard()
+
+    def _count(self, worker: Worker) -> None:
+        executed = self._before + last_input.executions(worker.folder)
+        self.totals.executions = max(self.totals.executions, executed)
 
     def discard(self) -> None:
         """Close the worker, killing what is left of it."""

@@ -59,6 +59,8 @@ LATE_S = 0.3
 """After the budget ended, the last suspects may still be tried for so long."""
 LAST_S = 1.0
 """After the workers' time ended, a job that was begun may still come to its first execution."""
+LAST_SHARE = 0.2
+"""Share of the budget that such a job may take instead, if that is more."""
 LOOK_S = 0.1
 """Wall seconds between two looks at the clock, at most."""
 REPORT_S = 1.0
@@ -136,7 +138,7 @@ class Supervisor:
             if self._stop.requested:
                 return "interrupted"
             left_s = self._left_s()
-            if left_s <= 0 and not (left_s > -LAST_S and self._is_about_to_begin()):
+            if left_s <= 0 and not self._is_about_to_begin(-left_s):
                 return "late" if self._options.steady else "budget"
             if not self._places.alive() and not self._trials.pending:
                 return self._why_nothing_is_left()
@@ -161,9 +163,12 @@ class Supervisor:
         # The last suspects need a moment; with none waiting the workers may have it.
         return self._places.left_s(RESERVE_S if self._trials.pending else 0.0)
 
-    def _is_about_to_begin(self) -> bool:
-        """Whether a job that was begun has not executed anything yet."""
-        return any(running.waited_s for running in self._jobs if running.worker is not None)
+    def _is_about_to_begin(self, late_s: float) -> bool:
+        """Whether a job that has not executed anything yet is waited for, so many seconds late."""
+        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a limit
+        if late_s >= max(LAST_S, share * self._options.budget_s):
+            return False
+        return not all(self._jobs[index].has_worked for index in self._places.active())
 
     def _give_places(self) -> None:
         """A trial takes a worker's place: a crash that nobody confirmed is worth little."""
@@ -318,7 +323,7 @@ class Supervisor:
         for running in self._jobs:
             for message in running.hear():
                 yield from self._take(running, message)
-            running.discard()
+            running.finish()
         yield from self._adopt(last=True)
         yield from self._try_held()
         end_s = time.monotonic() + self._options.budget_s + LATE_S - self._places.passed_s()

@@ -31,6 +31,23 @@ def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
     assert int(rest) == MANY - len(begun)
 
 
+def test_executions_count_that_a_worker_had_no_time_to_tell(tmp_path: pathlib.Path) -> None:
+    """Its last one stops the whole process, so that it says nothing any more."""
+    code = f"""
+    import itertools, os, pathlib, signal
+    def make():
+        numbers = itertools.count(1)
+        def read(data):
+            if next(numbers) == 7:
+                pathlib.Path({str(tmp_path / "stopped")!r}).touch()
+                os.kill(os.getpid(), signal.SIGSTOP)
+        return read
+    """
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"mute": Example(code)}))
+    farm.hunt("run", "mute", "--jobs", "1", until=(tmp_path / "stopped").exists)
+    assert farm.said("JobFinished")[0]["executions"] >= 7
+
+
 def test_the_reason_decides_before_the_jobs() -> None:
     """Our own bug, a full disk and new crashes are told whatever else there is."""
     assert exit_code("broke: KeyError", ["crash-1"], []) == 70
