@@ -21,7 +21,6 @@ import contextlib
 import dataclasses
 import heapq
 import re
-import time
 import zlib
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -355,17 +354,17 @@ class _Sampling:
         self.credit_s = credit_s
         self.on_credit = False
         self.spent_s = 0.0
-        self.since = time.perf_counter()
+        self.since = resource.worked_s()
         self.measured: collections.Counter[tuple[str, int]] = collections.Counter()
 
     @contextlib.contextmanager
     def spending(self) -> Iterator[None]:
         """What passes within the context is time spent."""
-        started = time.perf_counter()
+        started = resource.worked_s()
         try:
             yield
         finally:
-            took_s = time.perf_counter() - started
+            took_s = resource.worked_s() - started
             if self.on_credit:
                 self.credit_s -= took_s
             else:
@@ -374,7 +373,7 @@ class _Sampling:
     def due(self, share: float) -> bool:
         if resource.steady or resource.every >= resource.NEVER:
             return False
-        elapsed_s = time.perf_counter() - self.since
+        elapsed_s = resource.worked_s() - self.since
         earned = resource.every <= 1 or self.spent_s <= share * elapsed_s
         self.on_credit = not earned and self.credit_s > 0
         return earned or self.on_credit

@@ -13,6 +13,7 @@ from __future__ import annotations
 import dataclasses
 import gc
 import inspect
+import os
 import sys
 import time
 from collections.abc import Callable
@@ -63,6 +64,28 @@ class Bound:
 _SUSPENDED: Final = inspect.CO_COROUTINE | inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 
+class _Clock:
+    """CPU time that goes on in a fork, whose own begins at 0."""
+
+    def __init__(self) -> None:
+        self._inherited_s = self._forked_s = 0.0
+        os.register_at_fork(before=self._note, after_in_child=self._inherit)
+
+    def read_s(self) -> float:
+        return self._inherited_s + time.process_time()
+
+    def _note(self) -> None:
+        self._forked_s = self.read_s()
+
+    def _inherit(self) -> None:
+        self._inherited_s = self._forked_s
+
+
+worked_s: Final = _Clock().read_s
+"""CPU seconds so far, of which measuring gets a share. Wall time would not do: a worker stands
+still while others have their turns."""
+
+
 class _Sampling:
     """Which executions are measured."""
 
@@ -72,7 +95,7 @@ class _Sampling:
         self.calls = 0
         self.spent_s = 0.0
         self.peaks_s = -PEAK_CREDIT_S
-        self.since = time.perf_counter()
+        self.since = worked_s()
 
     def due(self) -> bool:
         if every <= 1:
@@ -80,7 +103,7 @@ class _Sampling:
         self.calls += 1
         if self.calls % (every * RARER if steady else every):
             return False
-        return steady or self.spent_s <= SHARE * (time.perf_counter() - self.since)
+        return steady or self.spent_s <= SHARE * (worked_s() - self.since)
 
 
 _sampling = _Sampling()
@@ -98,7 +121,7 @@ def due_peak() -> bool:
     """
     if _sampling.calls % (every // 8 or 1):
         return False
-    elapsed_s = time.perf_counter() - _sampling.since
+    elapsed_s = worked_s() - _sampling.since
     return every <= 1 or steady or _sampling.peaks_s <= SHARE * elapsed_s
 
 
@@ -108,14 +131,14 @@ def peak(action: Callable[[], object]) -> int:
 
     if tracemalloc.is_tracing():
         return measure(action, ()).peak_bytes
-    started = time.perf_counter()
+    started = worked_s()
     tracemalloc.start(1)
     try:
         action()
         return tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-        _sampling.peaks_s += time.perf_counter() - started
+        _sampling.peaks_s += worked_s() - started
 
 
 def measure(
@@ -128,7 +151,7 @@ def measure(
     """
     import tracemalloc
 
-    started = time.perf_counter()
+    started = worked_s()
     meter = _Meter(modules, enough_lines)
     _running.append(meter)
     was_tracing = tracemalloc.is_tracing()
@@ -144,7 +167,7 @@ def measure(
             tracemalloc.stop()
         if collecting:
             gc.enable()
-        _sampling.spent_s += time.perf_counter() - started
+        _sampling.spent_s += worked_s() - started
     return Use(meter.lines, meter.volume, meter.peak)
 
 

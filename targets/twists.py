@@ -10,6 +10,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.grammar import words
 
 ZEROS: Final = (0x660, 0x6F0, 0x966, 0xFF10, 0x1D7CE)
 """Code points of zero in other scripts, whose digits `int` takes."""
@@ -23,7 +24,6 @@ _BEFORE: Final = ("+", "-", "0", "0x", "0o", "0b", " ", "_", ".", "--")
 _BEHIND: Final = ("_", ".", ".0", "e0", "e999", "j", " ", "\n")
 _NUMBER: Final = re.compile(rb"(?:(?<=\\[uUx])|(?<=%))[0-9a-fA-F]+|[0-9]+")
 _BLANK_OR_FOLDED: Final = re.compile(rb"[ ksiKSI]")
-_TOKEN: Final = re.compile(rb"\w+|\s+|.", re.DOTALL)
 _CLOSING: Final = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
 
 
@@ -67,7 +67,7 @@ def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
 
 def _grown(draw: Draw, data: bytes, max_size: int) -> bytes:
     """The input with a few tokens repeated up to 8,192 times; a bracket is closed as often."""
-    tokens = _TOKEN.findall(data, 0, 1024)
+    tokens = words(data[:1024])
     if not tokens:
         return data
     first = draw.integer(0, len(tokens) - 1)

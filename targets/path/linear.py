@@ -11,7 +11,6 @@ import dataclasses
 import functools
 import itertools
 import re
-import time
 from typing import Final
 
 from fuzzfarm.targets import growth, resource
@@ -68,7 +67,7 @@ def _require_ranges_linear(data: bytes, server: Server) -> None:
     found = _HEADER.search(data)
     if found is None or not _sampling.due():
         return
-    started = time.perf_counter()
+    started = resource.worked_s()
     try:
         head, rest = data[: found.end(1)], data[found.end() :]
         for name, method, left, tail in LIST if b"," in found[2] else SINGLE:
@@ -80,7 +79,7 @@ def _require_ranges_linear(data: bytes, server: Server) -> None:
                 settled_s=SETTLED_S,
             )
     finally:
-        _sampling.spent_s += time.perf_counter() - started
+        _sampling.spent_s += resource.worked_s() - started
 
 
 def _ask(data: bytes, server: Server, method: bytes | None = None) -> None:
@@ -95,12 +94,12 @@ class _Sampling:
 
     def __init__(self) -> None:
         self.spent_s = 0.0
-        self.since = time.perf_counter()
+        self.since = resource.worked_s()
 
     def due(self) -> bool:
         if resource.steady or resource.every >= resource.NEVER:
             return False
-        elapsed_s = time.perf_counter() - self.since
+        elapsed_s = resource.worked_s() - self.since
         return resource.every <= 1 or self.spent_s <= SHARE * elapsed_s
 
 

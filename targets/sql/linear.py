@@ -39,12 +39,15 @@ ENCLOSED: Final = frozenset(
 FILLED: Final = 2
 """Tokens of one text that are filled."""
 FILLED_ONE_IN: Final = 8
-"""Texts of which one is filled, while many inputs are tried: it takes as long as all the rest."""
+"""Texts of which one is filled, while many inputs are tried: it takes as long as all the rest.
+A kind of token that is new to an operation always is."""
 FILLINGS: Final = (b"\n", b"\r\n", b" ", b" \n", b"\\", b"'", b'"', b"*", b"-", b"/", b"a", b"1")
 """What lexers and filters skip, escape or take in pieces,"""
 FILLING_BYTES: Final = 60
 """so much of it."""
 _slow: Final[set[tuple[str, bytes]]] = set()
+_met: Final[set[tuple[str, str]]] = set()
+"""Pairs of an oracle and a kind of token that was filled for it."""
 NUMBERED: Final = "№"
 """Sign that becomes another number wherever it stands: a tag that is repeated closes itself."""
 _OPENERS: Final = {b"/*": "block comments", b"--": "line comments", b"$": "dollar quotes"}
@@ -89,7 +92,7 @@ def _require_brief_within(oracle: str, run: Run, text: str) -> None:
     While many inputs are tried, what was slow once in tokens of a kind is left out: it takes
     seconds each time, and has its crash.
     """
-    for kind, filling, filled in _filled(text):
+    for kind, filling, filled in _filled(oracle, text):
         if resource.every > 1 and (kind, filling) in _slow:
             continue
         try:
@@ -99,16 +102,17 @@ def _require_brief_within(oracle: str, run: Run, text: str) -> None:
             raise
 
 
-def _filled(text: str) -> Iterator[tuple[str, bytes, bytes]]:
+def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
     """Kinds of tokens, what is put into one of them, and the text with it."""
     if len(text) > growth.BRIEF_BYTES - FILLING_BYTES:
         return
-    if resource.every > 1 and zlib.crc32(_encoded(text)) % FILLED_ONE_IN:
-        return
-    at, filled = 0, 0
+    is_due = resource.every <= 1 or not zlib.crc32(_encoded(text)) % FILLED_ONE_IN
+    at, enclosed = 0, 0
     for piece in scan(text):
-        if piece.kind in ENCLOSED and filled < FILLED:
-            filled += 1
+        enclosed += piece.kind in ENCLOSED
+        is_new = (oracle, piece.kind) not in _met
+        if piece.kind in ENCLOSED and enclosed <= FILLED and (is_due or is_new):
+            _met.add((oracle, piece.kind))
             middle = at + (len(piece.text) + 1) // 2
             head, tail = _encoded(text[:middle]), _encoded(text[middle:])
             for filling in FILLINGS:

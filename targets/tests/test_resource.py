@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import subprocess
 import sys
+import threading
 import tracemalloc
 
 import pytest
@@ -128,6 +130,21 @@ def test_sampling_stays_cheap(monkeypatch: pytest.MonkeyPatch) -> None:
     sampling.spent_s = 1e9
     monkeypatch.setattr(resource, "_sampling", sampling)
     assert not any(resource.due() for _ in range(100))
+
+
+def test_a_pause_earns_no_measuring(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(resource, "every", 2)
+    sampling = resource._Sampling()
+    sampling.spent_s = 0.2 * resource.SHARE
+    threading.Event().wait(0.3)
+    assert not any(sampling.due() for _ in range(4))
+
+
+def test_the_time_that_was_worked_goes_on_in_a_fork() -> None:
+    code = """import os; from fuzzfarm.targets.resource import worked_s
+before_s = worked_s()
+os.wait() if os.fork() else print(worked_s() >= before_s > 0)"""
+    assert subprocess.check_output([sys.executable, "-c", code]) == b"True\n"
 
 
 def test_a_bound_has_a_fixed_part_and_one_per_byte() -> None:

@@ -174,3 +174,12 @@ def test_nothing_is_timed_when_nothing_is_to_be_measured(monkeypatch: pytest.Mon
     subject = dataclasses.replace(subjects.reference(), operations={"digest": digest})
     linear.check(b"SELECT 1\0" + WHOLE, subject)
     assert seen == ["SELECT 1"]
+
+
+def test_the_farms_own_walk_is_never_timed() -> None:
+    seen = set()
+    operations = {name: lambda *_, name=name: seen.add(name) for name in ("walk", "parse")}
+    subject = dataclasses.replace(subjects.reference(), operations=operations)
+    for choice in (b"\0", b"\1"):
+        linear.check(b"SELECT 1\0" + choice, subject)
+    assert seen == {"parse"}

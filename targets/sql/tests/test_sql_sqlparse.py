@@ -187,8 +187,15 @@ def test_tokens_are_filled_with_what_is_skipped_or_escaped(
 ) -> None:
     """Within comments, texts and names, and only as much as keeps a text short."""
     monkeypatch.setattr(resource, "every", 1)
-    filled = list(linear._filled("SELECT a /* b */, 'c', \"d\""))
+    filled = list(linear._filled("lex", "SELECT a /* b */, 'c', \"d\""))
     assert len({kind for kind, _, _ in filled}) == linear.FILLED
     assert len(filled) == linear.FILLED * len(linear.FILLINGS)
     assert any(re.search(rb"/\*[^*]*(?:\r\n){30}[^*]*\*/", data) for _, _, data in filled)
-    assert not list(linear._filled("'a' " * 60))
+    assert not list(linear._filled("lex", "'a' " * 60))
+
+
+def test_a_kind_of_token_is_filled_when_an_operation_first_meets_it(monkeypatch) -> None:
+    monkeypatch.setattr(resource, "every", 64)
+    monkeypatch.setattr(linear, "_met", set())
+    filled = [bool([*linear._filled(name, "SELECT 'a'")]) for name in ("lex", "lex", "split")]
+    assert filled == [True, False, True]
