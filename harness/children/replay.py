@@ -1,15 +1,17 @@
 """Runs inputs without coverage, each in a clean process of its own, with a worker's limits.
 
 This process imports the subject and never runs an input itself: for every request it forks, and
-the fork runs one input and ends. Requests are JSON lines on stdin (`input`, `folder`, `limited`:
-whether memory is), answers go to the channel: `began` with the fork's pid, `outcome` unless it
-died, then `ended` with its code. A subject that starts threads when imported cannot be forked:
-then this process runs one input itself and ends.
+the fork runs one input and ends. Requests are JSON lines on stdin (`check`, `input`, `folder`,
+`limited`: whether memory is), answers go to the channel: `began` with the fork's pid, `outcome`
+unless it died, then `ended` with its code. A subject that starts threads when imported cannot be
+forked: then this process runs one input itself and ends.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import faulthandler
+import functools
 import json
 import os
 import pathlib
@@ -24,7 +26,7 @@ from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import let_go
 from fuzzfarm.harness.children.loading import Loaded, load_job
 from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Outcome, Refused
-from fuzzfarm.harness.children.spec import read
+from fuzzfarm.harness.children.spec import Spec, read
 from fuzzfarm.harness.children.watch import Watch
 from fuzzfarm.harness.failures.failure import from_exception, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -100,11 +102,22 @@ def telling(case: Tells, path: pathlib.Path) -> Callable[[bytes, Any], None]:
     return run
 
 
-def serve(loaded: Loaded, channel: Channel, orders: int) -> None:
-    """Answer the requests that come by a descriptor, until it ends."""
-    forks = threading.active_count() == 1
+def serve(spec: Spec, channel: Channel, orders: int) -> None:
+    """Answer the requests that come by a descriptor, until it ends. FarmError when a check cannot
+    be loaded."""
+
+    @functools.cache
+    def load(check: str) -> Loaded:
+        loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
+        start.loaded()
+        return loaded
+
+    load(spec.check)
+    channel.say_ready()
     for line in os.fdopen(orders, encoding="utf-8"):
         request = json.loads(line)
+        loaded = load(request["check"])
+        forks = threading.active_count() == 1
         pid = os.fork() if forks else 0
         if pid == 0:
             _run_and_leave(loaded, channel, request, forks)
@@ -140,13 +153,9 @@ def main(arguments: list[str]) -> int:
     # first then, and its traps are no deaths. Enabling it again only changes the file.
     faulthandler.enable(all_threads=False)
     try:
-        loaded = load_job(spec, instrumented=False)
+        serve(spec, channel, orders)
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
-        return 0
-    start.loaded()
-    channel.say_ready()
-    serve(loaded, channel, orders)
     return 0
 
 

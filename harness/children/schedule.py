@@ -11,7 +11,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
-FIRST_S = 0.5
+FIRST_S = 0.08
 """Seconds of a job's first turn, and the least that any lasts."""
 SLICE_S = 2.0
 """Seconds that a job runs before another may take its place."""

@@ -24,6 +24,8 @@ MAX_FRAMES = 200
 """Frames kept per exception: the outermost and innermost halves of a deeper stack."""
 MAX_TEXT = 64 * 1024
 """Characters of traceback text kept."""
+MAX_TOLD = 60
+"""Innermost calls of one exception that its text shows."""
 MAX_CHAIN = 8
 """Causes and contexts kept of one exception: the nearest and furthest halves of a longer chain."""
 MAX_MEMBERS = 8
@@ -196,21 +198,29 @@ def _message(error: BaseException) -> str:
 
 
 def _text(error: BaseException) -> str:
+    # `limit` alone looks up the columns of all calls first: a second for a deep recursion.
+    first = next(iter(_entries(error)[-MAX_TOLD:]), None)
     try:
-        return "".join(traceback.format_exception(error, limit=-60))[-MAX_TEXT:]
+        lines = traceback.format_exception(type(error), error, first, limit=-MAX_TOLD)
+        return "".join(lines)[-MAX_TEXT:]
     except Exception as broken:  # same: a hostile __str__ or __repr__ must not hide the crash
         return f"{qualified(type(error))} <traceback unavailable: {type(broken).__name__}>\n"
+
+
+def _entries(error: BaseException) -> list[TracebackType]:
+    entries: list[TracebackType] = []
+    entry = error.__traceback__
+    while entry is not None:
+        entries.append(entry)
+        entry = entry.tb_next
+    return entries
 
 
 def _frames(error: BaseException) -> tuple[Frame, ...]:
     elsewhere = getattr(error, "tb", None)
     if is_remote(qualified(type(error))) and isinstance(elsewhere, str):
         return _remote_frames(elsewhere)
-    entries: list[TracebackType] = []
-    entry = error.__traceback__
-    while entry is not None:
-        entries.append(entry)
-        entry = entry.tb_next
+    entries = _entries(error)
     if len(entries) > MAX_FRAMES:
         half = MAX_FRAMES // 2
         entries = entries[:half] + entries[-half:]

@@ -58,9 +58,7 @@ class Replayer:
         self._python = job.environment.python
         self._spec = dataclasses.replace(job.spec(folder), steady=steady)
         self._own = selected.subject.instrument
-        self._limit_s = selected.check.timeout_s + GRACE_S
-        self._deaf_s = (SWALLOWED + 1) * selected.check.timeout_s
-        """CPU seconds after which its own watch has nothing more to say."""
+        self.turn_to(job)
         self._worker: Worker | None = None
         self._home = folder
         self._input = self._folder = folder / "0"
@@ -69,13 +67,21 @@ class Replayer:
         """Whether the input needs none before it, each with a time limit of its own."""
         self._busy = False
         self._death_within_limit: Failure | None = None
-        self._memory_bytes = 2 * selected.check.memory_mib << 20
         self._pid: int | None = None
         self._began_s = self._starved_s = 0.0
         """When the silence that is measured began, and for how long the process had been without a
         processor by then."""
         self._nudges: list[signal.Signals] = []
         self._outcome: Outcome | None = None
+
+    def turn_to(self, job: Job) -> None:
+        """Run later inputs through the check of this job, which has the same subject."""
+        check = job.selected.check
+        self._spec = dataclasses.replace(self._spec, job=job.name, check=job.selected.check_name)
+        self._limit_s = check.timeout_s + GRACE_S
+        self._deaf_s = (SWALLOWED + 1) * check.timeout_s
+        """CPU seconds after which its own watch has nothing more to say."""
+        self._memory_bytes = 2 * check.memory_mib << 20
 
     @property
     def busy(self) -> bool:
@@ -110,7 +116,7 @@ class Replayer:
 
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
-        worker.request(request)
+        worker.request({**request, "check": self._spec.check})
         self._pid, self._outcome = None, None
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
@@ -125,6 +131,8 @@ class Replayer:
             over = isinstance(message, Ended | Refused)
             if over and self._outcome is not None and not self._looks_again(worker, self._outcome):
                 self._busy = False
+                if self._pid is None:  # it cannot load the check, and is about to end
+                    self.close()
                 return self._settled(self._outcome)
         worker.stats()
         if code is not None:

@@ -10,7 +10,7 @@ import re
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.children.schedule import FIRST_S, SLICE_S
+from fuzzfarm.harness.children.schedule import SLICE_S
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prepared import Stock
@@ -22,6 +22,8 @@ from fuzzfarm.harness.runs.seeds import stage_seeds
 from fuzzfarm.harness.runs.turns import Turns
 from fuzzfarm.targets.kinds import Suite
 
+USEFUL_S = 0.5
+"""Seconds of work for which it is worth beginning a job."""
 MARGIN = 1.5
 """How much longer the next subject may take to import than the slowest one so far."""
 
@@ -50,7 +52,7 @@ class Places:
         ]
         # Two turns for each job, if that can be: what it finds in the first one counts in others.
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
-        slice_s = min(max(mean_s / 2, FIRST_S), SLICE_S)
+        slice_s = min(max(mean_s / 2, USEFUL_S), SLICE_S)
         self.turns = Turns([job.selected.check.weight for job in jobs], slice_s)
         self.stop_s = max((job.stop_s for job in jobs), default=0.0)
         """Wall seconds that workers have to end in order."""
@@ -113,9 +115,9 @@ class Places:
         starts = [(other, other.start_s) for other in self.jobs if other.start_s is not None]
         same = [taken_s for other, taken_s in starts if other.subject == running.subject]
         if same:
-            return left_s > min(same) + FIRST_S
+            return left_s > min(same) + USEFUL_S
         slowest_s = max((taken_s for _, taken_s in starts), default=0.0)
-        return left_s > MARGIN * slowest_s + FIRST_S
+        return left_s > MARGIN * slowest_s + USEFUL_S
 
     def _go(self, index: int) -> None:
         running = self.jobs[index]

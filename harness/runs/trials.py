@@ -6,10 +6,11 @@ import collections
 import dataclasses
 import pathlib
 import time
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Hashable, Iterator, Sequence
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.prepared import subject_of
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.runs import earlier
 from fuzzfarm.targets.kinds import Suite
@@ -108,7 +109,7 @@ class Trials:
         self._waiting: collections.deque[Suspect] = collections.deque()
         self._later: collections.deque[Suspect] = collections.deque()
         self._running: list[_Trial] = []
-        self._replayers: dict[tuple[str, int], Replayer] = {}
+        self._replayers: dict[Hashable, Replayer] = {}
 
     def add(self, suspect: Suspect, *, can_wait: bool = False) -> None:
         """Put a suspect at the end of the queue. One that `can_wait`, as a smaller input of a known
@@ -226,12 +227,14 @@ class Trials:
         return _Trial(suspect, replayer, tries)
 
     def _free_replayer(self, job: Job) -> Replayer:
+        """A replayer for the job. Checks share one as their workers share a prepared process."""
         for number in range(self._at_once):
-            key = (job.selected.name, number)
+            key = (subject_of(job), job.selected.name if self._steady else "", number)
             if key not in self._replayers:
                 folder = self._folder / f"replayer-{len(self._replayers)}"
                 self._replayers[key] = Replayer(job, folder, steady=self._steady)
             if not self._replayers[key].busy:
+                self._replayers[key].turn_to(job)
                 return self._replayers[key]
         raise AssertionError("more trials at once than replayers")  # at_once bounds both
 

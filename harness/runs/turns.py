@@ -20,8 +20,8 @@ class Turns:
     """Accounts of all jobs, by index, and the turns that are going on now."""
 
     def __init__(self, weights: Sequence[float], slice_s: float = schedule.SLICE_S) -> None:
-        """`slice_s`: seconds that a turn lasts when others wait. The first turn of a job is short:
-        each has one soon."""
+        """`slice_s`: seconds that a turn lasts when others wait. Until then a turn lasts as long
+        as all of the job's before it: what a check shows at once does not wait for the others."""
         self._slice_s = slice_s
         self._accounts = [schedule.Account(weight) for weight in weights]
         self._turns: dict[int, _Turn] = {}
@@ -42,7 +42,7 @@ class Turns:
     def is_over(self, index: int) -> bool:
         """Whether the job had its slice."""
         turn = self._turns.get(index)
-        slice_s = self._slice_s if self._accounts[index].ran_s else schedule.FIRST_S
+        slice_s = min(max(self._accounts[index].ran_s, schedule.FIRST_S), self._slice_s)
         return turn is None or time.monotonic() - turn.began_s >= slice_s
 
     def end(self, index: int, discovered: int) -> None:

@@ -148,15 +148,18 @@ def test_no_time_is_no_charge() -> None:
 
 
 def test_first_turns_are_short() -> None:
-    """The first turn of a job ends after half a second, the second one lasts as asked."""
+    """The first turn of a job ends soon, and each further one doubles its time."""
     turns = Turns([1.0, 1.0], slice_s=3600.0)
     turns.begin(0, discovered=0)
     while not turns.is_over(0):
         os.sched_yield()
     assert FIRST_S <= turns.ran_s(0) < 3600.0
     turns.end(0, discovered=0)
+    first_s = turns.ran_s(0)
     turns.begin(0, discovered=0)
-    assert not turns.is_over(0)
+    while not turns.is_over(0):
+        os.sched_yield()
+    assert turns.ran_s(0) >= 2 * first_s
 
 
 def test_turns_count_what_is_running() -> None:

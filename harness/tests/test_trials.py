@@ -4,9 +4,10 @@ import math
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.trials import Trials
+from fuzzfarm.harness.runs.trials import Suspect, Trials
 from fuzzfarm.targets.registry import discover
 
 
@@ -18,3 +19,18 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
     for mark, size in zip("aaaaaab", (30, 29, 28, 27, 26, 5, 40), strict=True):
         findings.suspect(job, mark, Failure("exception", "Error"), b"EX".ljust(size))
     assert [len(one.suspect.data) for one in trials.finish(math.inf)] == [30, 40, 29, 28, 27, 5]
+
+
+def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdict(tmp_path):
+    home, registry = open_home(tmp_path), discover()
+    jobs, _ = make_jobs(["resp:parse@redis-py", "resp:roundtrip@redis-py"], registry, home, (), 1)
+    data, trials = b"*1\r\n" * 5000, Trials(tmp_path / "trials", 1)
+    alone = []
+    for job in jobs:
+        with replaying(home, job) as replays:
+            alone.append(replays.run(data).fingerprint or "passed")
+    for job in jobs * 2:
+        trials.add(Suspect(job, "passed", Failure("exception", "Error"), data))
+    assert [one.fingerprint for one in trials.finish(math.inf)] == alone * 2
+    assert alone[0] != alone[1]
+    assert len(list((tmp_path / "trials").iterdir())) == 1
