@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 import zlib
 from typing import Final
 
@@ -32,13 +31,13 @@ class _Purse:
 
     def __init__(self) -> None:
         self.spent_s = 0.0
-        self.since = time.process_time()
+        self.since = resource.worked_s()
 
     def allows(self, text: bytes) -> bool:
         """Whether this one may be run, too; always where one input is looked at alone."""
         if resource.steady and resource.every > 1:
             return zlib.crc32(text) % DEAR_ONE_IN == 0
-        elapsed_s = time.process_time() - self.since
+        elapsed_s = resource.worked_s() - self.since
         return resource.every <= 1 or self.spent_s <= FREE_S + DEAR_SHARE * elapsed_s
 
 
@@ -55,11 +54,11 @@ def check(data: bytes, subject: Implementation) -> None:
     if not is_dear(body):
         _run(data, body, subject)
     elif _purse.allows(body):
-        started = time.process_time()
+        started = resource.worked_s()
         try:
             _run(data, body, subject)
         finally:
-            _purse.spent_s += time.process_time() - started
+            _purse.spent_s += resource.worked_s() - started
 
 
 def is_dear(body: bytes) -> bool:

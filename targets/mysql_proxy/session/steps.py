@@ -114,10 +114,13 @@ class Sessions(RuleBasedStateMachine):
         end=st.sampled_from((*said.COMMITS, "ROLLBACK", "ROLLBACK TO SAVEPOINT s")),
     )
     async def transact(self, client: int, begin: str, pause_s: float, end: str) -> None:
-        """Write in a transaction that takes some time, and read behind its end."""
+        """Write in a transaction that takes some time, and read behind its end. Before that
+        another client has a turn, and takes the connection if the proxy has let go of it."""
         await self._say(client, begin, said.WRITES[0], "SAVEPOINT s", said.WRITES[1])
         await self.clients.pause(pause_s)
-        await self._say(client, end, said.ROWS)
+        await self._say(client, end)
+        await self._say(client + 1, "DO 0")
+        await self._say(client, said.ROWS)
 
     @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=1, max_size=4))
     async def set(self, client: int, texts: list[str]) -> None:

@@ -61,7 +61,9 @@ SESSIONS = {
     "bad-value-kept": [say("SET time_zone = 'nowhere'")],
     "isolation-once": [say(said.SETTINGS[11])],
     "never-reset": [say(said.BINDS[0])],
-    "savepoint-ends": [say("BEGIN", "SAVEPOINT s", "ROLLBACK TO SAVEPOINT s")],
+    "savepoint-ends": [
+        ("transact", {"client": 0, "begin": "BEGIN", "pause_s": 0, "end": "ROLLBACK TO s"})
+    ],
     "commit-not-sticky": [say("BEGIN", said.WRITES[0]), PAUSE, say("COMMIT", said.ROWS)],
     "types-forgotten": [use(1, "execute", "write and execute")],
     "ends-at-first-result": [say("SELECT 1; SELECT 2")],
