@@ -158,6 +158,16 @@ TARGET = Target(
             timeout_s=10.0,
             weight=2.5,
         ),
+        "sources": Fuzz(
+            check="fuzzfarm.targets.sql.sqlparse_sources:check",
+            summary="bytes, streams and the command line give the same; no file is destroyed",
+            grammar=BRIEF,
+            subjects=("sqlparse",),
+            seeds="sources",
+            max_size_bytes=256,
+            timeout_s=10.0,
+            weight=0.3,
+        ),
     },
     faults={
         "lists-reread": Fault("each list behind IN costs another look at all before", ("linear",)),

@@ -87,6 +87,8 @@ def walk(text: str, choices: Choices) -> None:
             raise Violation("total: get_type answers nothing")
         for token in _all(statement):
             _ask(token, choices)
+            if token.has_ancestor(statement) != (token is not statement):
+                raise Violation("total: has_ancestor does not know the statement of a token")
             if nested and token.is_group:
                 _require_grouped(token)
         if choices.flag():
