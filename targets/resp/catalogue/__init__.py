@@ -7,6 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.resp.catalogue.clusters import CLUSTERS
 from fuzzfarm.targets.resp.catalogue.exchange import Command
+from fuzzfarm.targets.resp.catalogue.movable import MOVABLE
 from fuzzfarm.targets.resp.catalogue.servers import SERVERS
 from fuzzfarm.targets.resp.catalogue.sorted_sets import SORTED_SETS
 from fuzzfarm.targets.resp.catalogue.streams import STREAMS
@@ -20,5 +21,6 @@ CATALOGUE: Final[Mapping[bytes, Command]] = {
     **SERVERS,
     **CLUSTERS,
     **TABLES,
+    **MOVABLE,
 }
 """Name of a command, with the form of its reply where it has several → how to make a reply."""

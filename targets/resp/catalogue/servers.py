@@ -290,6 +290,19 @@ def _functions(draw: Draw) -> Exchange:
     return Exchange("function_list", Array(some(draw, library, 2)), kinds=(list,))
 
 
+def _running_function(draw: Draw) -> Exchange:
+    called = plain(draw)
+    running: list[tuple[bytes, Frame]] = [
+        (b"name", Bulk(called)),
+        (b"command", texts(b"fcall", called, b"0", *names(draw))),
+        (b"duration_ms", Integer(count(draw))),
+    ]
+    sizes = table((key, Integer(count(draw))) for key in (b"libraries_count", b"functions_count"))
+    engines = table((engine, sizes) for engine in (b"LUA", b"HELLO")[: draw.integer(0, 2)])
+    reply = table([(b"running_script", maybe(draw, table(running))), (b"engines", engines)])
+    return Exchange("function_stats", reply)
+
+
 def _modules(draw: Draw) -> Exchange:
     def module(draw: Draw) -> Frame:
         said: list[tuple[bytes, Frame]] = [
@@ -355,6 +368,7 @@ SERVERS: Final[dict[bytes, Command]] = {
     b"DEBUG OBJECT": _object,
     b"ECHO": lambda draw: Exchange("echo", bulk(draw), ("x",)),
     b"FUNCTION LIST": _functions,
+    b"FUNCTION STATS": _running_function,
     b"INFO": _info,
     b"MEMORY STATS": _memory,
     b"MODULE LIST": _modules,

@@ -100,7 +100,7 @@ def _keys(draw: Draw) -> Exchange:
         Array(tuple(entries)),
         kept=tuple(keys),
         needs="redis._parsers.commands:CommandsParser.get_keys",
-        read=lambda client: _read_keys(client, words),
+        read=lambda client: read_keys(client, words),
         more=more,
         size=len(keys) if keys else None,
     )
@@ -136,12 +136,13 @@ def _keys_of_others(draw: Draw) -> Exchange:
         reply,
         kept=tuple(keys),
         needs="redis._parsers.commands:CommandsParser.get_keys",
-        read=lambda client: _read_keys(client, words),
+        read=lambda client: read_keys(client, words),
         size=len(keys) if keys else None,
     )
 
 
-def _read_keys(client: Any, words: list[str]) -> Any:
+def read_keys(client: Any, words: list[str]) -> Any:
+    """The keys that redis-py finds among the words of a call; awaitable for an asyncio client."""
     parsers = importlib.import_module("redis._parsers.commands")
     if not _asynchronous(client):
         return parsers.CommandsParser(client).get_keys(client, *words)

@@ -1,0 +1,93 @@
+"""Commands whose keys have no fixed places: a client of a cluster has to find them to pick a node.
+
+COMMAND describes them by key specifications. A client may follow those or ask COMMAND GETKEYS, and
+has to come to the same keys either way.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Final
+
+from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.resp.catalogue.exchange import Command, Exchange, table, texts
+from fuzzfarm.targets.resp.catalogue.tables import read_keys
+from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer, Set, Simple
+
+
+def _search(kind: str, **terms: int | bytes) -> Frame:
+    said = table(
+        (name.encode(), Integer(value) if isinstance(value, int) else Bulk(value))
+        for name, value in terms.items()
+    )
+    return table([(b"type", Bulk(kind.encode())), (b"spec", said)])
+
+
+_FIRST: Final = _search("index", index=1)
+_SECOND: Final = _search("index", index=2)
+_ONE: Final = _search("range", lastkey=0, keystep=1, limit=0)
+_COUNTED: Final = _search("keynum", keynumidx=0, firstkey=1, keystep=1)
+_UNKNOWN: Final = _search("unknown")
+_STREAMS: Final = (
+    _search("keyword", keyword=b"STREAMS", startfrom=1),
+    _search("range", lastkey=-1, keystep=1, limit=2),
+)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Form:
+    """A call with its command's arity, and where each search for keys begins and what it finds.
+
+    In `call`, `{keys}` stands for `{count}` keys and `{ids}` for as many numbers; keys, and no
+    other words, begin with `k`.
+    """
+
+    call: str
+    arity: int
+    searches: tuple[tuple[Frame, Frame], ...]
+
+    def words(self, count: int) -> list[str]:
+        """The words of the call with so many keys."""
+        keys = " ".join(f"k{number}" for number in range(count))
+        return self.call.format(count=count, keys=keys, ids="0 " * count).split()
+
+    def entry(self, *, is_old: bool) -> Frame:
+        """The command as COMMAND tells it; servers before 7.0 have no specifications."""
+        name, flags = self.call.split()[0].lower(), Set((Simple("movablekeys"),))
+        fixed = Integer(int(self.searches[0] == (_FIRST, _ONE)))
+        head = (Bulk(name.encode()), Integer(self.arity), flags, fixed, fixed, fixed, Set(()))
+        access = (b"flags", Set((Simple("RW"), Simple("access"))))
+        specifications = tuple(
+            table([access, (b"begin_search", begin), (b"find_keys", find)])
+            for begin, find in self.searches
+        )
+        return Array(head if is_old else (*head, Array(()), Array(specifications), Array(())))
+
+
+FORMS: Final = (
+    Form("ZUNION {count} {keys} WITHSCORES", -3, ((_FIRST, _COUNTED),)),
+    Form("ZUNIONSTORE key {count} {keys} WEIGHTS {ids}", -4, ((_FIRST, _ONE), (_SECOND, _COUNTED))),
+    Form("BLMPOP 0 {count} {keys} LEFT", -5, ((_SECOND, _COUNTED),)),
+    Form("FCALL f {count} {keys}", -3, ((_SECOND, _COUNTED),)),
+    Form("FCALL f 0 {ids}", -3, ((_SECOND, _COUNTED),)),
+    Form("XREAD COUNT 2 STREAMS {keys} {ids}", -4, (_STREAMS,)),
+    Form("SORT key STORE kept", -2, ((_FIRST, _ONE), (_UNKNOWN, _UNKNOWN), (_UNKNOWN, _UNKNOWN))),
+)
+
+
+def _keys(draw: Draw) -> Exchange:
+    form = draw.choice(FORMS)
+    words = form.words(draw.choice((1, 2, 3, 10)))
+    keys = [word for word in words if word.startswith("k")]
+    return Exchange(
+        "command",
+        Array((form.entry(is_old=draw.chance(0.2)),)),
+        kept=tuple(keys),
+        needs="redis._parsers.commands:CommandsParser.get_keys",
+        read=lambda client: read_keys(client, words),
+        more=(texts(*map(str.encode, keys)),),
+        size=len(keys),
+    )
+
+
+MOVABLE: Final[dict[bytes, Command]] = {b"COMMAND KEYS MOVABLE": _keys}
