@@ -2,16 +2,39 @@
 
 from __future__ import annotations
 
+import contextlib
 import random
 from collections.abc import Callable
 from typing import Any, Final, cast
 
+from fuzzfarm.harness.children import counts
 from fuzzfarm.harness.children.loading import Mutate
 from fuzzfarm.targets import drawing, twists
 from fuzzfarm.targets.errors import FarmError
 
 TWISTED: Final = 6
 """Calls for each of `ways`, of which one gives a twisted input."""
+PATIENCE: Final = 40
+"""Inputs in a row that the target makes from nothing without a new branch, before that ends."""
+
+
+class Sweep:
+    """The beginning of a search, in which every second input is made from nothing: a grammar knows
+    far more forms than the seeds show, and changes to those lead to the others only slowly."""
+
+    def __init__(self) -> None:
+        self._left = PATIENCE
+        self._before: int | None = None
+        """Number of branches that were reached before the last input, if that was a new one."""
+
+    def is_due(self) -> bool:
+        """Whether the next input is to be made from nothing; asked once for each input."""
+        if self._before is not None:
+            self._left = PATIENCE if counts.reached() > self._before else self._left - 1
+            self._before = None
+        elif self._left:
+            self._before = counts.reached()
+        return self._before is not None
 
 
 def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes]:
@@ -26,8 +49,14 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
     rng = random.Random()
     draw = drawing.from_random(rng)
     library: Any = atheris  # `Fuzz` puts another `Mutate` into the module: look it up at each call
+    sweep = Sweep()
 
     def choose(data: bytes, max_size: int, seed: int) -> bytes:
+        if mutate is not None and sweep.is_due():
+            rng.seed(seed)
+            with contextlib.suppress(FarmError):  # a mutator that needs an input gets one below
+                if made := _checked(mutate, b"", max_size, rng):
+                    return made
         way = seed % ways
         if seed % (ways * TWISTED) == 1:
             rng.seed(seed)
