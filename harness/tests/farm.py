@@ -170,7 +170,8 @@ class Farm:
         began_s = time.monotonic()
         process = self.start(*arguments)
         while process.poll() is None:
-            judged = sum(record["state"] != "new" for record in self.crashes.values())
+            known = self.crashes.values() if crashes else ()
+            judged = sum(record["state"] != "new" for record in known)
             died = len(self.said("WorkerDied")) if deaths and self.journals() else 0
             if judged >= crashes and died >= deaths and until():
                 process.terminate()

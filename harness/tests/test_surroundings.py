@@ -1,6 +1,7 @@
 """What the surroundings do to a command is told as that, and costs neither summary nor crashes."""
 
 import resource
+import shutil
 import subprocess
 import sys
 
@@ -17,7 +18,7 @@ def contents(folder):
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
-def test_newer_and_damaged_crashes_stay_as_they_are(farm):
+def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     farm.fuzz(*BRIEF)
     file = min(farm.home.glob("crashes/*/crash.json"))
     file.write_text(file.read_text().replace('"format": 2', '"format": 3'))
@@ -26,7 +27,14 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm):
         assert (done.code, "a newer farm" in done.line) == (2, True)
     assert contents(farm.home / "crashes") == before
     file.write_text("{")
-    assert "it stays as it is" in farm.fuzz(*BRIEF).stderr
+    # With its input among the seeds, the crash comes again whatever the mutations do.
+    (tmp_path / "seeds").mkdir()
+    shutil.copy(file.with_name("input"), tmp_path / "seeds")
+    done = farm.hunt(
+        *(*RUN, "--minutes", "4", "--seeds", str(tmp_path / "seeds")),
+        until=(farm.home / "set-aside" / "crashes" / file.parent.name).exists,
+    )
+    assert "it stays as it is" in done.stderr
     assert file.read_text() == "{"
     assert farm.triage("export", "--format", "json").code == 2
     file.parent.rename(farm.home / "elsewhere")
