@@ -25,6 +25,8 @@ INSTRUMENTED: Final = "instrumented"
 """Name of the part of the folder for code that `patches` keeps."""
 METHODS: Final = "methods"
 """Name of the part of the folder for code that `methods` keeps."""
+BRING: Final = "bring"
+"""Name of the folder of a pinned environment that has links to what the farm brings along."""
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """Bytes before the code: Python's magic number, flags, time and size of the source."""
@@ -61,20 +63,26 @@ def _places() -> Iterator[str]:
 
 def keep() -> None:
     """Have later imports read and leave compiled code; to be called before any large one."""
-    if sys.pycache_prefix is not None or _python_keeps():
-        return
-    place = folder()
-    if place is None:
-        return
-    sys.pycache_prefix, sys.dont_write_bytecode = str(place / "bytecode"), False
+    is_told, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
+    if not is_told:
+        kept = None if _python_keeps() else folder()
+        if kept is None:
+            return
+        sys.pycache_prefix, sys.dont_write_bytecode = str(kept / "bytecode"), False
     usual = importlib.util.cache_from_source
     machinery: Any = sys.modules[usual.__module__]
 
     def cache_from_source(path: str, *terms: Any, **named: Any) -> str:
         """Path at which the import system reads and writes the code of a file; it stands in for
         its own."""
-        beside = _beside(path)
-        return beside if _fits(beside, path) else usual(path, *terms, **named)
+        if path.startswith(brought):  # or each environment would compile the farm and Hypothesis
+            name, slash, rest = path.removeprefix(brought).partition("/")
+            with contextlib.suppress(OSError):  # it is no link
+                place = os.readlink(brought + name)  # noqa: PTH115 - pathlib is slower
+                path = place + slash + rest
+        if not is_told and _fits(beside := _beside(path), path):
+            return beside
+        return usual(path, *terms, **named)
 
     machinery.cache_from_source = cache_from_source
 

@@ -29,6 +29,7 @@ from packaging.requirements import InvalidRequirement, Requirement
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 from packaging.utils import canonicalize_name
 
+from fuzzfarm.harness.children.bytecode import BRING
 from fuzzfarm.harness.jobs import indexes
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets import requirements
@@ -99,9 +100,9 @@ def keep(folder: pathlib.Path, recipe: Recipe, brings: tuple[pathlib.Path, ...])
             made = _made(folder, record)  # another process may have been faster
             if made is None:
                 installed = _make(folder, record, recipe)
-                _bring(folder / "bring", brings)
+                _bring(folder / BRING, brings)
                 return Environment(_python(folder), installed, created=True)
-    _bring(folder / "bring", brings)
+    _bring(folder / BRING, brings)
     return Environment(_python(folder), made["version"])
 
 
@@ -183,9 +184,9 @@ def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str |
         if wanted:
             _run([*install, *wanted], recipe.limit_s, wanted)
         site_packages = _site_packages(making)
-        (making / "bring").mkdir()
+        (making / BRING).mkdir()
         # Relative to site-packages, so that it survives the move; as the last path it loses to all.
-        up = os.path.relpath(making / "bring", site_packages)
+        up = os.path.relpath(making / BRING, site_packages)
         (site_packages / "zz_brought_by_the_farm.pth").write_text(f"{up}\n", encoding="utf-8")
         if recipe.finish is not None:
             recipe.finish(site_packages)

@@ -268,3 +268,16 @@ def test_a_malformed_range_is_told() -> None:
 def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
     """Boxes, warnings and logs of old and new versions of uv are left out."""
     assert environments.essence(stderr) == said
+
+
+def test_what_is_brought_along_is_compiled_once_for_all(envs: pathlib.Path) -> None:
+    """Its code is kept under the path that its link leads to."""
+    code = (
+        "import sys; sys.dont_write_bytecode = True; "
+        "from fuzzfarm.harness.children import bytecode; bytecode.keep(); "
+        "import sortedcontainers as brought; print(brought.__file__, brought.__cached__)"
+    )
+    source, kept = says(environments.prepare(envs, subject(), PINNED).python, code).split()
+    assert str(envs) in source
+    assert str(envs) not in kept
+    assert pathlib.Path(kept).is_file()

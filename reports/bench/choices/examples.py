@@ -11,6 +11,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
+from fuzzfarm.harness.children import start
 from fuzzfarm.reports.bench.choices.cases import Case, case_named, module_of
 
 SCRIPT = ["push", "push", "push", "loop", "if", "loop", "mark", "end", "end", "end", "jump"]
@@ -92,6 +93,7 @@ def show(case: Case) -> None:
 
 def main(arguments: list[str]) -> int:
     """Run it in this process."""
+    start.begin()
     case = case_named(arguments[0])
     try:
         show(case)
