@@ -45,6 +45,8 @@ _MISFITS = (TypeError, AttributeError, NameError)
 MUTATIONS = 20
 EXAMPLES = 10
 """Test cases of a property or machine."""
+SEED: Final = 1
+"""Random seed of these test cases."""
 ENDLESS: Final = 4
 """Times that a single test case may take, after which all of them together count as endless."""
 
@@ -138,9 +140,11 @@ def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
 def _of_choices(
     found: Found, check: Property | Machine, what: str, adapted: object
 ) -> Iterator[str]:
-    """A few test cases of plain Hypothesis run; the default subject passes them."""
+    """A few test cases of plain Hypothesis run, always the same; the default subject passes."""
+    from hypothesis import seed
+
     try:
-        test = hypotheses.test_of(check, adapted, what, max_examples=EXAMPLES)
+        test = seed(SEED)(hypotheses.test_of(check, adapted, what, max_examples=EXAMPLES))
     except FarmError as refused:
         yield str(refused)
         return
