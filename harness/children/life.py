@@ -68,7 +68,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """What the job calls, its subject instrumented; None when it was refused, which is said."""
     write_faults(spec)
     try:
-        loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=_hooks())
+        loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
         return None
@@ -79,7 +79,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     return loaded
 
 
-def _hooks() -> Hooks:
+def hooks() -> Hooks:
     """What the code of the subject tells here: who counts for atheris has to know how."""
     if not monitor.has_atheris():
         return CALLS

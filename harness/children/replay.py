@@ -21,7 +21,7 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TextIO
 
-from fuzzfarm.harness.children import last_input, limits, start, strays
+from fuzzfarm.harness.children import last_input, limits, outlines, start, strays
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import let_go
 from fuzzfarm.harness.children.loading import Loaded, load_job
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
 BROKE = 70
 PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
-OUTLINE = "outline.txt"
-"""File beside it with the parts of a machine's `Outline`, in hexadecimal, one in each line."""
 
 
 def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
@@ -87,11 +85,10 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
 
 def telling(case: Tells, path: pathlib.Path) -> Callable[[bytes, Any], None]:
     """Runs a test case and writes what it does to `path`, line by line: it may be the last."""
-    from fuzzfarm.harness.children.choices.outline import Outline  # it imports Hypothesis
 
     def write(said: object, program: TextIO) -> None:
-        if isinstance(said, Outline):
-            path.with_name(OUTLINE).write_text("\n".join(map(bytes.hex, said.parts())), "ascii")
+        if isinstance(said, outlines.Outline):
+            outlines.write(path.parent, said)
         else:
             print(said, file=program)
 

@@ -12,9 +12,9 @@ import shutil
 import signal
 import time
 
-from fuzzfarm.harness.children import messages
+from fuzzfarm.harness.children import messages, outlines
 from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Message, Refused
-from fuzzfarm.harness.children.replay import OUTLINE, PROGRAM
+from fuzzfarm.harness.children.replay import PROGRAM
 from fuzzfarm.harness.children.vigil import BEYOND_S
 from fuzzfarm.harness.children.watch import SWALLOWED
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
@@ -98,12 +98,17 @@ class Replayer:
         self.submit(data)
         return self.wait()
 
-    def submit(self, data: bytes) -> None:
-        """Begin to run `data`. Only when not busy."""
+    def prepare(self) -> Worker:
+        """The child, started if there is none: it imports the subject before any input comes."""
         worker = self._worker
         if worker is None or worker.ended() is not None or self._pid == worker.pid:
             self.close()  # one that could not fork ran the last input itself, and is about to end
             worker = self._worker = Worker("replay", self._python, self._spec, requests=True)
+        return worker
+
+    def submit(self, data: bytes) -> None:
+        """Begin to run `data`. Only when not busy."""
+        worker = self.prepare()
         shutil.rmtree(self._folder, ignore_errors=True)
         self._number += 1
         self._folder = self._home / str(self._number)
@@ -153,10 +158,9 @@ class Replayer:
             raise kind(f"{outcome.refused}{looked}")
         return outcome
 
-    def outline(self) -> list[bytes]:
-        """Parts of the `Outline` of the last input; none unless a machine ran it and survived."""
-        path = self._folder / OUTLINE
-        return [*map(bytes.fromhex, path.read_text("ascii").split())] if path.exists() else []
+    def outline(self) -> outlines.Outline:
+        """The outline of the last input; empty unless it is a test case whose process survived."""
+        return outlines.read(self._folder)
 
     def close(self) -> None:
         """End the child and whatever it runs; there is no outcome."""

@@ -14,6 +14,7 @@ However the round ends, every child is gone afterwards, and the last event is `R
 
 from __future__ import annotations
 
+import os
 import pathlib
 import select
 import shutil
@@ -129,6 +130,7 @@ class Supervisor:
 
     def _work(self) -> Generator[Said, None, str]:
         jobs = [running.job for running in self._jobs]
+        self._expect_crashes()
         for notice in self._findings.look_again(jobs, self._options.resting):
             yield self._said(notice)
         while True:
@@ -150,6 +152,14 @@ class Supervisor:
             yield from self._judge()
             yield from self._adopt()
             yield from self._report()
+
+    def _expect_crashes(self) -> None:
+        """Use a core that is idle while the first subject is imported: a released package nearly
+        always fails within its first second, and a trial would import it again only then."""
+        begun = [running for running in self._jobs if running.started]
+        is_idle = len({running.subject for running in begun}) < len(os.sched_getaffinity(0))
+        if begun and is_idle and begun[0].job.selected.subject.package:
+            self._trials.expect(begun[0].job)
 
     def _notices(self) -> Iterator[Said]:
         for problem, job in self._places.problems:

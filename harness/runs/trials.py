@@ -116,6 +116,10 @@ class Trials:
         crash, lets all others go first."""
         (self._later if can_wait else self._waiting).append(suspect)
 
+    def expect(self, job: Job) -> None:
+        """Have the job's subject imported now, so that its first suspect need not wait for that."""
+        self._free_replayer(job).prepare()
+
     @property
     def pending(self) -> int:
         """Suspects without a verdict."""

@@ -1,12 +1,14 @@
-"""An outline has the steps that ran, whatever rules Hypothesis had switched off."""
+"""An outline has the steps that ran, whatever rules Hypothesis had switched off, or the lists."""
 
 import random
 
 import pytest
+from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
+from fuzzfarm.harness.children import outlines
 from fuzzfarm.harness.children.choices import cases
 from fuzzfarm.harness.children.choices.internals import ConjectureData
 from fuzzfarm.targets.kinds import Machine
@@ -42,7 +44,26 @@ def test_any_steps_can_be_left_out(seed):
     case.execute(data)
     first, *whole = done
     case.narrate(data.choices, said.append)
-    beginning, *steps = said[-1].parts()
+    beginning, steps, _ = said[-1]
     case.replay(choices_from_bytes(beginning + b"".join(steps[:-1:3]) + steps[-1]))
     assert len(steps) == len(whole) > 10
     assert done == [first, *whole[:-1:3], whole[-1]]
+
+
+def test_any_item_of_a_list_can_be_left_out(tmp_path):
+    drawn, said = [], []
+
+    @given(st.lists(st.lists(st.integers(), min_size=1), max_size=2))
+    def test(rows):
+        drawn.append(rows)
+
+    case = cases.of_test(test)
+    choices = (True, True, 1, True, 2, False, True, True, 3, False, False)
+    case.narrate(choices, said.append)
+    outlines.write(tmp_path, said[-1])
+    outline = outlines.read(tmp_path)
+    assert choices_from_bytes(outline.beginning) == choices
+    assert [len(items) for items in outline.lists] == [2, 2, 1]
+    for start, end in (*outline.lists[0], *outline.lists[1]):
+        case.replay(choices[:start] + choices[end:])
+    assert drawn == [[[1, 2], [3]], [[3]], [[1, 2]], [[2], [3]], [[1], [3]]]

@@ -34,3 +34,15 @@ def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdic
     assert [one.fingerprint for one in trials.finish(math.inf)] == alone * 2
     assert alone[0] != alone[1]
     assert len(list((tmp_path / "trials").iterdir())) == 1
+
+
+def test_an_expected_suspect_is_tried_by_the_process_that_waited_for_it(tmp_path):
+    [job], _ = make_jobs(["canary"], discover(), open_home(tmp_path), (), 1)
+    trials = Trials(tmp_path / "trials", 1)
+    trials.expect(job)
+    [spec] = (tmp_path / "trials").glob("*/spec.json")
+    started_ns = spec.stat().st_mtime_ns
+    assert trials.pending == 0
+    trials.add(Suspect(job, "", Failure("exception", "Error"), b"EX"))
+    assert [one.state for one in trials.finish(math.inf)] == ["confirmed"]
+    assert spec.stat().st_mtime_ns == started_ns

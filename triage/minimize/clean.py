@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Callable, Sequence
 
+from fuzzfarm.harness.children.outlines import Outline
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 
@@ -21,8 +22,8 @@ class Clean:
         """How one execution of `data` ends; FarmError when it cannot take place."""
         return self._replayer(0).run(data)
 
-    def outline(self, data: bytes) -> list[bytes]:
-        """The beginning and the steps of a machine's test case, as one execution shows them."""
+    def outline(self, data: bytes) -> Outline:
+        """The steps or lists of a test case, as one execution shows them."""
         self.run(data)
         return self._replayer(0).outline()
 

@@ -31,7 +31,7 @@ from fuzzfarm.triage.minimize.reducer import passes
 from fuzzfarm.triage.minimize.search import Search, TimeIsUp, shortlex
 
 if TYPE_CHECKING:
-    from fuzzfarm.triage.minimize.formats.cases import Cases, Outline
+    from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 
 TRIES = 3
@@ -198,7 +198,7 @@ class _Work:
         )
         return self._result(data, self._sure, replays, complete=complete, interrupted=interrupted)
 
-    def _read(self, inputs: Sequence[bytes], outline: Outline | None) -> Order | None:
+    def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes that suit the inputs; their order, where that is one of its own."""
         cases = _cases(self._check, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
@@ -333,7 +333,7 @@ def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:
     yield Way(dataclasses.replace(want, limit_s=timeout_s), apart=True)
 
 
-def _cases(check: Check, data: bytes, outline: Outline | None) -> Cases | Dialogs | None:
+def _cases(check: Check, data: bytes, outline: Outlines | None) -> Cases | Dialogs | None:
     """The form of a check's inputs, if they are dialogs, or test cases of Hypothesis."""
     if isinstance(check, Wire):
         from fuzzfarm.triage.minimize.formats.dialogs import Dialogs

@@ -7,8 +7,11 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 from hypothesis.database import choices_to_bytes
 
+from fuzzfarm.harness.children.choices.cases import of_test
 from fuzzfarm.triage.minimize.formats.cases import Cases
 from fuzzfarm.triage.minimize.reducer import reduce
 from fuzzfarm.triage.minimize.search import Calling, Search
@@ -58,3 +61,29 @@ def test_what_is_no_test_case_is_not_smaller() -> None:
     assert order(HEAD + b"\xff\xff") is None
     assert order(b"tests/test_y.py::test_it\0" + choices_to_bytes((1,))) is None
     assert order(HEAD + choices_to_bytes((1,))) < order(HEAD + choices_to_bytes((2,)))
+
+
+def test_items_of_lists_are_left_out_in_few_tries() -> None:
+    """A test that waits for a server has time for a few dozen."""
+    drawn: list[Any] = []
+
+    @given(st.lists(st.lists(st.tuples(st.integers(), st.integers()), min_size=1), min_size=1))
+    def test(rows: Any) -> None:
+        drawn.append(rows)
+
+    def outline(data: bytes) -> Any:
+        said: list[Any] = []
+        of_test(test).tell(data, said.append)
+        return said[-1]
+
+    def shows(data: bytes) -> bool:
+        of_test(test).run(data, None)
+        return {(1, 2), (3, 0)} <= {item for row in drawn[-1] for item in row}
+
+    rows = [(True, *(one for at in range(3) for one in (True, row, at)), False) for row in range(5)]
+    cases = Cases(outline=outline)
+    search = Search(Calling(shows), cases.dumps((*sum(rows, ()), False)), order=cases.order)
+    cases.passes()[0](search)
+    assert len(drawn) <= 25
+    assert shows(search.current)
+    assert drawn[-1] == [[(1, 2)], [(3, 0)]]

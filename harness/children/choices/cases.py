@@ -20,7 +20,7 @@ from hypothesis.reporting import with_reporter
 
 from fuzzfarm.harness.children import strays
 from fuzzfarm.harness.children.choices.internals import ConjectureData, Status, rules_of
-from fuzzfarm.harness.children.choices.outline import Outline
+from fuzzfarm.harness.children.choices.outline import Outliner
 from fuzzfarm.targets import hypotheses
 from fuzzfarm.targets.kinds import Machine, Property
 
@@ -68,16 +68,17 @@ class Case:
 
     def narrate(self, choices: Sequence[Any], say: Callable[[object], None]) -> None:
         """Run the test case that these choices make, and say line by line what runs: arguments, or
-        steps. The last thing that is said of a machine is no line, but its `Outline`."""
+        steps. The last thing that is said is no line, but its `Outline`."""
         data = ConjectureData.for_choices(choices)
-        outline = Outline(data) if self.rules else None
+        outliner = Outliner(data)
         try:
             with with_reporter(say):
                 self._once(data, is_final=True, **self._printing)
         finally:
-            if outline is not None:
-                with contextlib.suppress(MemoryError):  # the subject holds all that it may have
-                    say(outline)
+            # An outline must not hide the failure: the subject may hold all memory that it may
+            # have, and an interruption may have left Hypothesis's record of spans half written.
+            with contextlib.suppress(MemoryError, AssertionError, IndexError):
+                say(outliner.outline())
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that `stored` describes; bytes that describe none do nothing."""

@@ -5,7 +5,7 @@ changes of these shows in one test, `test_internals.py`; nothing else of the far
 names.
 """
 
-from typing import Any
+from typing import Any, Final
 
 from hypothesis.core import encode_failure
 from hypothesis.internal.conjecture import providers
@@ -14,9 +14,13 @@ from hypothesis.internal.conjecture.data import ConjectureData, DataObserver, St
 from hypothesis.internal.conjecture.engine import ConjectureRunner, RunIsComplete
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.internal.conjecture.shrinker import sort_key
+from hypothesis.internal.conjecture.utils import calc_label_from_name
 from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
+
+ITEM: Final = calc_label_from_name("one more from many()")
+"""Label of the span of one item of a list, set or dictionary, and of the choice that ends them."""
 
 
 def rules_of(test: Any) -> frozenset[str]:
@@ -33,6 +37,7 @@ def rules_of(test: Any) -> frozenset[str]:
 
 
 __all__ = [
+    "ITEM",
     "ChoiceNode",
     "ChoiceT",
     "ConjectureData",

@@ -1,4 +1,4 @@
-"""The choices of a machine's test case, step by step, such that any step can be left out.
+"""Draws the outline of a test case: the steps of a machine, or the lists of any other test.
 
 Hypothesis switches rules off by chance, and draws again when it meets one. So the meaning of a
 choice depends on all steps before it. An outline has the same steps with no rule switched off.
@@ -10,11 +10,12 @@ from typing import Any
 
 from hypothesis.database import choices_to_bytes
 
-from fuzzfarm.harness.children.choices.internals import ConjectureData, Rule, RuleStrategy
+from fuzzfarm.harness.children.choices.internals import ITEM, ConjectureData, Rule, RuleStrategy
+from fuzzfarm.harness.children.outlines import Item, Outline
 
 
-class Outline:
-    """A watcher of the rules that are drawn from `data`."""
+class Outliner:
+    """A watcher of what is drawn from `data`."""
 
     def __init__(self, data: ConjectureData) -> None:
         self._data = data
@@ -34,11 +35,10 @@ class Outline:
             self._steps.append((start, number, self._chosen_at))
         return value
 
-    def parts(self) -> list[bytes]:
-        """Stored choices of the beginning and of each step; none where no machine ran. Each step
-        but the last ends with False, which says that another one follows."""
+    def outline(self) -> Outline:
+        """The outline of what was drawn, once the test case is over."""
         if not self._steps:
-            return []
+            return Outline(choices_to_bytes(self._data.choices), lists=_lists(self._data))
         choices = self._data.choices
         first, *ends = [start for start, _, _ in self._steps]
         steps = [
@@ -46,4 +46,16 @@ class Outline:
             for (_, number, at), end in zip(self._steps, [*ends, len(choices)], strict=True)
         ]
         beginning = (*choices[:first], 0)  # 0: the chance that a rule is
-        return [choices_to_bytes(part) for part in (beginning, *steps)]
+        return Outline(choices_to_bytes(beginning), tuple(map(choices_to_bytes, steps)))
+
+
+def _lists(data: ConjectureData) -> tuple[tuple[Item, ...], ...]:
+    """Items of each list that has any, outer lists first."""
+    data.freeze()
+    choices = data.choices
+    found: dict[tuple[int, int | None], list[Item]] = {}
+    for span in data.spans:
+        # An item begins with True; False says that there is no further one.
+        if span.label == ITEM and span.start < span.end and choices[span.start] is True:
+            found.setdefault((span.depth, span.parent), []).append((span.start, span.end))
+    return tuple(tuple(items) for _, items in sorted(found.items()))

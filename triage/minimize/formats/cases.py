@@ -11,11 +11,12 @@ import functools
 import itertools
 import math
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from hypothesis.database import choices_from_bytes, choices_to_bytes
 
+from fuzzfarm.harness.children.outlines import Item, Outline
 from fuzzfarm.triage.minimize.passes.sequences import (
     blocks,
     cut_head,
@@ -30,8 +31,8 @@ from fuzzfarm.triage.minimize.search import RANKS
 
 Choices = tuple[Any, ...]
 """Bools, whole numbers, floats, texts and bytes, as a test drew them."""
-Outline = Callable[[bytes], list[bytes]]
-"""Function from a machine's test case to the stored choices of its beginning and of each step."""
+Outlines = Callable[[bytes], Outline]
+"""Function from a stored test case to its outline."""
 
 COUNTS_UP_TO = 64
 """Choices of a test case in which any number may be the count of what follows it."""
@@ -48,7 +49,7 @@ class Cases:
     """The format of stored test cases; `head` stands before the choices: which test they are of."""
 
     head: bytes = b""
-    outline: Outline | None = None
+    outline: Outlines | None = None
     name: str = "choices"
 
     def parse(self, case: bytes) -> Choices:
@@ -73,34 +74,61 @@ class Cases:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """All passes, coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
-            *(self._steps, cut_tail, blocks, counted, windows, pairs),
+            *(self._parts, cut_tail, blocks, counted, windows, pairs),
             *(numbers, together, contents),
         )
         return tuple(compose(self, pass_) for pass_ in several)
 
-    def _steps(self, problem: Problem[Choices]) -> None:
-        """Leave out whole steps of a machine. Any other cut shifts what later steps read, and a
-        slow machine has time for few tries."""
-        told = self.outline(self.dumps(problem.current)) if self.outline else []
-        parts = [tuple(choices_from_bytes(part) or ()) for part in told]
+    def _parts(self, problem: Problem[Choices]) -> None:
+        """Leave out whole steps of a machine, or whole items of lists. Any other cut shifts what
+        is read behind it, and a slow test has time for few tries."""
+        told = self.outline(self.dumps(problem.current)) if self.outline else Outline()
+        parts = [tuple(choices_from_bytes(part) or ()) for part in (told.beginning, *told.steps)]
         plain = tuple(itertools.chain(*parts))
-        if parts and (plain == problem.current or problem.is_interesting(plain)):
+        if not plain or not (plain == problem.current or problem.is_interesting(plain)):
+            _guessed_steps(problem)
+        elif told.steps:
             _known_steps(problem, parts[0], parts[1:])
         else:
-            _guessed_steps(problem)
+            _known_items(problem, told.lists)
 
 
 def _known_steps(problem: Problem[Choices], beginning: Choices, steps: list[Choices]) -> None:
-    """Try each step alone; else leave out runs of steps, until not one can go."""
-
     def joined(numbers: list[int]) -> Choices:
         case = tuple(itertools.chain(beginning, *(steps[number] for number in numbers)))
         return case if numbers[-1] == len(steps) - 1 else (*case[:-1], True)  # the machine stops
 
-    kept = list(range(len(steps)))
-    if problem.first(joined([number]) for number in reversed(kept)) is not None:
-        return
-    size = len(kept) // 2
+    _fewest(problem, len(steps), joined)
+
+
+def _known_items(problem: Problem[Choices], lists: Sequence[Sequence[Item]]) -> None:
+    """Leave out items of each list that is still there; places are those of the current case."""
+    whole = problem.current
+    gone: set[int] = set()
+
+    def lost(items: Sequence[Item], kept: list[int]) -> set[int]:
+        others = set(range(len(items))).difference(kept)
+        return gone.union(*(range(*items[number]) for number in others))
+
+    def joined(items: Sequence[Item], kept: list[int]) -> Choices:
+        places = lost(items, kept)
+        return tuple(choice for at, choice in enumerate(whole) if at not in places)
+
+    for items in lists:
+        if len(items) > 1 and items[0][0] not in gone:
+            gone = lost(items, _fewest(problem, len(items), functools.partial(joined, items)))
+
+
+def _fewest(
+    problem: Problem[Choices], count: int, joined: Callable[[list[int]], Choices]
+) -> list[int]:
+    """Numbers of those of `count` parts that are needed: one alone, or what is left when runs of
+    them are left out until not one can go. `joined` makes a test case of some."""
+    kept = list(range(count))
+    alone = problem.first(joined([number]) for number in reversed(kept))
+    if alone is not None:
+        return [count - 1 - alone]
+    size = count // 2
     while size:
         ways = [kept[:at] + kept[at + size :] for at in range(0, len(kept), size)]
         found = problem.first(map(joined, ways))
@@ -109,6 +137,7 @@ def _known_steps(problem: Problem[Choices], beginning: Choices, steps: list[Choi
         else:
             kept = ways[found]
             size = min(size, len(kept) // 2)
+    return kept
 
 
 def _guessed_steps(problem: Problem[Choices]) -> None:

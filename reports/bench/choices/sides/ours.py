@@ -6,7 +6,7 @@ import os
 import pathlib
 import sys
 
-from fuzzfarm.harness.children import instrument, limits, words
+from fuzzfarm.harness.children import instrument, life, limits, words
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.choices import questions
 from fuzzfarm.harness.children.choices.__main__ import Engine
@@ -25,7 +25,7 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     told = referee.read(arguments[0])
     watcher = referee.Referee(told)
-    instrument.install(watcher.case.instrument, questions.rewritten)
+    instrument.install(watcher.case.instrument, questions.rewritten, life.hooks())
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
     vocabulary.set_words(words.words_of(watcher.case.instrument))
