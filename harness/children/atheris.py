@@ -169,6 +169,8 @@ class Engine:
         limits.limit_memory(self._loaded.check.memory_mib)
         for path in self._spec.inputs:
             self._execute(pathlib.Path(path).read_bytes())
+        if self._counters is not None:
+            self._counters.forget()  # what these reach is still new when a small input does
         self._go_on_beginning()
         return self._run(data, subject)
 

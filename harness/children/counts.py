@@ -7,19 +7,24 @@ time:
 
 What an execution reached is copied behind it to the counters of libFuzzer, which knows no other. A
 subject has many more branches than its inputs reach, so only those that any execution has reached
-are cleared and copied, in the order in which they were.
+are cleared and copied, in the order in which they were. That is done in groups, by code without a
+loop: branches that were found together are mostly idle together, and an idle group is not copied.
 """
 
 from __future__ import annotations
 
 import ctypes
+import functools
+import types
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 MORE: Final = (*range(1, 256), 255)
 """Count → the next one."""
 KIND_BITS: Final = 4
 """Lowest bits of a feature, which say how often its branch was taken."""
+GROUP: Final = 30
+"""Branches of a group, at most: Python builds a longer tuple item by item."""
 
 
 class Branch:
@@ -42,15 +47,18 @@ class Branch:
         return _numbered, (self.number,)
 
 
-class _Row:
-    """Counters of libFuzzer that follow each other, and the branches that were given one."""
+class _Group(NamedTuple):
+    """Reached branches with counters of libFuzzer that follow each other."""
 
-    __slots__ = ("branches", "room", "view")
-
-    def __init__(self, address: int, size: int) -> None:
-        self.branches: list[Branch] = []
-        self.room = memoryview((ctypes.c_ubyte * size).from_address(address)).cast("B")
-        self.view = self.room[:0]
+    clear: Callable[[], None]
+    read: Callable[[], tuple[int, ...]]
+    idle: tuple[int, ...]
+    """What `read` gives when none of them was taken."""
+    counters: memoryview
+    room: memoryview
+    """Their counters, and those of branches that may join them."""
+    first: int
+    """Place of the first one among all reached branches."""
 
 
 _files: Final[dict[tuple[str, int], list[Branch]]] = {}
@@ -60,8 +68,9 @@ _found: Final[list[Branch]] = []
 _reached: Final[list[Branch]] = []
 _known: Final[set[Branch]] = set()
 """The reached branches once more: a list is quicker to go through, a set to ask."""
-_rows: Final[dict[int, _Row]] = {}
-"""Number of its first counter → row."""
+_groups: Final[list[_Group]] = []
+_taken: Final[dict[int, int]] = {}
+"""Number of a file's first counter → how many of its counters belong to groups."""
 _start = 0
 """Address of libFuzzer's first counter; 0: it has none yet."""
 
@@ -88,23 +97,25 @@ def begin(start: int) -> None:
     _found.clear()
     _reached.clear()
     _known.clear()
-    _rows.clear()
+    _groups.clear()
+    _taken.clear()
 
 
 def clear() -> None:
     """Begin an execution."""
     if _found:  # between executions, or by one that failed
         _take_in()
-    for branch in _reached:
-        branch.hits = 0
+    for group in _groups:
+        group.clear()
 
 
 def write() -> None:
-    """Tell libFuzzer what was counted since."""
+    """Tell libFuzzer what was counted since; its counters were 0 then."""
     if _found:
         _take_in()
-    for row in _rows.values():
-        row.view[:] = bytearray([branch.hits for branch in row.branches])
+    for _, read, idle, counters, _, _ in _groups:
+        if (hits := read()) != idle:
+            counters[:] = bytearray(hits)
 
 
 def reached() -> int:
@@ -126,15 +137,47 @@ def _take_in() -> None:
             continue
         _known.add(branch)
         _reached.append(branch)
-        if _start:
-            row = _row_with_room()
-            row.view, row.branches = row.room[: len(row.branches) + 1], [*row.branches, branch]
+    while (first := _grouped()) < len(_reached):
+        if _groups and len(_groups[-1].idle) < len(_groups[-1].room):
+            _groups[-1] = _group(_groups[-1].first, _groups[-1].room)
+        else:
+            _groups.append(_group(first, _room()))
 
 
-def _row_with_room() -> _Row:
-    """The last row, or a new one: the counters of the largest file that are still free."""
-    last = next(reversed(_rows.values()), None)
-    if last is None or len(last.branches) == len(last.room):
-        file = max((file for file in _files.values() if file[0].number not in _rows), key=len)
-        last = _rows[file[0].number] = _Row(_start + file[0].number, len(file))
-    return last
+def _grouped() -> int:
+    """Number of reached branches that are in groups."""
+    return _groups[-1].first + len(_groups[-1].idle) if _groups else 0
+
+
+def _room() -> memoryview:
+    """Counters for a new group: of the file that has most free ones."""
+    if not _start:
+        return memoryview(bytearray(GROUP))
+    file = max(_files.values(), key=lambda file: len(file) - _taken.get(file[0].number, 0))
+    taken = _taken.get(file[0].number, 0)
+    size = min(len(file) - taken, GROUP)
+    _taken[file[0].number] = taken + size
+    address = _start + file[0].number + taken
+    return memoryview((ctypes.c_ubyte * size).from_address(address)).cast("B")
+
+
+def _group(first: int, room: memoryview) -> _Group:
+    """The group of as many reached branches, from a place on, as there is room for."""
+    branches = _reached[first : first + len(room)]
+
+    def function_of(code: types.CodeType) -> Any:
+        constants = (branches[int(one)] if type(one) is str else one for one in code.co_consts)
+        return types.FunctionType(code.replace(co_consts=tuple(constants)), {})
+
+    size = len(branches)
+    clearing, reading = map(function_of, _codes(size))
+    return _Group(clearing, reading, (0,) * size, room[:size], room, first)
+
+
+@functools.cache
+def _codes(size: int) -> list[types.CodeType]:
+    """Code that clears, and code that reads, so many branches; texts stand in for them."""
+    hits = [f"'{number}'.hits" for number in range(size)]
+    source = f"def clear(): {' = '.join(hits)} = 0\ndef read(): return {', '.join(hits)},"
+    module = compile(source, __file__, "exec")
+    return [constant for constant in module.co_consts if isinstance(constant, types.CodeType)]

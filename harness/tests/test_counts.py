@@ -114,3 +114,21 @@ def test_a_subject_may_hash_and_store_its_code(told) -> None:
     constants = told.subject.deep.__code__.co_consts
     own = next(one for one in constants if type(one) is counts.Branch)
     assert pickle.loads(pickle.dumps(own)) is own
+
+
+def test_many_branches_of_small_and_large_files_have_a_counter_each(told) -> None:
+    """They are reached one after the other, and fill all counters that their files have."""
+
+    def module(size: int) -> Call:
+        path = f"/nowhere/subject{next(numbers)}.py"
+        source = "def pick(n):\n" + "".join(f"    if n == {n}: return\n" for n in range(size))
+        names: dict[str, Any] = {}
+        patched = patches._patched(compile(source, path, "exec"), patches.COUNTS)
+        exec(patches._settled(patched, path), names)
+        return names["pick"]
+
+    calls = [(pick, n) for size in (2, 40, 7) for pick in [module(size)] for n in range(size + 1)]
+    first = [bytes(told(*call)) for call in calls]
+    assert len(set(first)) == len(calls)
+    assert [bytes(told(*call)) for call in calls[::-9]] == first[::-9]
+    assert counts.reached() > 3 * counts.GROUP
