@@ -86,3 +86,21 @@ def test_the_rules_of_a_machine_are_known() -> None:
     case = cases.of_test(get_state_machine_test(Door))
     assert case.rules == {"opens", "breaks"}
     assert cases.of_test(drawn).rules == frozenset()
+
+
+def test_a_test_that_owns_its_process_is_seeded_as_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+    """So a replay, which does not, sees the same random numbers."""
+    numbers: list[float] = []
+
+    @given(st.integers())
+    def test(_value: int) -> None:
+        numbers.append(random.random())
+
+    case, before = cases.of_test(test), random.getstate()
+    monkeypatch.setattr("hypothesis.control.random", random)  # which puts it back afterwards
+    case.replay((0,))
+    case.own_process()
+    case.replay((1,))
+    case.replay((2,))
+    random.setstate(before)
+    assert numbers == numbers[:1] * 3

@@ -63,6 +63,7 @@ class Engine:
             self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
         else:
             raise ValueError(f"{spec.job} is no check of this engine")
+        self._search.explorer.case.own_process()
         self._watch = Watch(
             loaded.check.timeout_s,
             lambda: self._search.explorer.executions,

@@ -19,7 +19,12 @@ from hypothesis.errors import StopTest, UnsatisfiedAssumption
 from hypothesis.reporting import with_reporter
 
 from fuzzfarm.harness.children import strays
-from fuzzfarm.harness.children.choices.internals import ConjectureData, Status, rules_of
+from fuzzfarm.harness.children.choices.internals import (
+    ConjectureData,
+    Status,
+    rules_of,
+    spare_random_states,
+)
 from fuzzfarm.harness.children.choices.outline import Outliner
 from fuzzfarm.targets import hypotheses
 from fuzzfarm.targets.kinds import Machine, Property
@@ -57,6 +62,10 @@ class Case:
     def rules(self) -> frozenset[str]:
         """Names of the rules, if the test is that of a machine."""
         return rules_of(self._state.test)
+
+    def own_process(self) -> None:
+        """Save what only others in this process would need: there are none from now on."""
+        spare_random_states(self._state)
 
     def execute(self, data: ConjectureData) -> Status:
         """Run one test case. What the test raises escapes; an unfit case only has its status."""

@@ -5,8 +5,13 @@ changes of these shows in one test, `test_internals.py`; nothing else of the far
 names.
 """
 
+import random
+import sys
+import types
+from collections.abc import Callable
 from typing import Any, Final
 
+from hypothesis import control
 from hypothesis.core import encode_failure
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.conjecture.choice import ChoiceNode, ChoiceT, choice_permitted
@@ -15,6 +20,7 @@ from hypothesis.internal.conjecture.engine import ConjectureRunner, RunIsComplet
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.internal.conjecture.shrinker import sort_key
 from hypothesis.internal.conjecture.utils import calc_label_from_name
+from hypothesis.internal.entropy import get_seeder_and_restorer
 from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
@@ -34,6 +40,32 @@ def rules_of(test: Any) -> frozenset[str]:
     else:
         rules = machine.rules() if hasattr(machine, "rules") else ()
     return frozenset(rule.function.__name__ for rule in rules)
+
+
+class _Seeding:
+    """Stand-in for Hypothesis's `PRNGSession` that never ends."""
+
+    def __init__(self) -> None:
+        self._seed: Callable[[], None] = get_seeder_and_restorer()[0]
+        self._has_numpy = "numpy" in sys.modules
+
+    def reseed(self) -> None:
+        """Seed all generators that Hypothesis manages; a subject may import numpy's at any time."""
+        if not self._has_numpy and "numpy" in sys.modules:
+            self._seed, self._has_numpy = get_seeder_and_restorer()[0], True
+        self._seed()
+
+
+def spare_random_states(state: Any) -> None:
+    """Have the test cases of `state` begin with seeded generators as ever, but without copies of
+    their states, which take a third of a small test's time.
+
+    Hypothesis makes them to give the old states back after each test case, and to warn of
+    strategies that use the module `random`: a process that only explores one test needs neither.
+    """
+    vars(state)["_prng_session"] = _Seeding()  # releases without sessions never look there
+    if vars(control).get("random") is random:
+        vars(control)["random"] = types.SimpleNamespace(**{**vars(random), "getstate": tuple})
 
 
 __all__ = [
@@ -56,4 +88,5 @@ __all__ = [
     "providers",
     "rules_of",
     "sort_key",
+    "spare_random_states",
 ]
