@@ -28,7 +28,11 @@ _EACH: Final = 10
 ONWARD: Final = 0.1
 """How often a test case that showed nothing new is taken one step further all the same."""
 REPAIR: Final = 0.2
-"""How often a test case that lost an equality, such as a checksum's, is put right and run again."""
+"""How often a test case that lost an equality is put right and run again."""
+REPAIR_SUM: Final = 0.8
+"""How often it is where the equality looks like a checksum's: behind that, nothing of it ran."""
+_SUMS_APART: Final = 256
+"""Least difference of two numbers that are taken for checksums."""
 _LATEST: Final = 20
 """Comparisons in vain that this looks at: the last ones ended the test case."""
 STOP: Final = 0.15
@@ -111,13 +115,18 @@ class Explorer:
         entry = self.pool.pick()
         found = self.attempt(self._mutator.mutate(entry))
         self._mutator.learn(self._new)
-        chance = self._rng.random()
-        if found is None and (chance < ONWARD or (chance < REPAIR and self._lost(entry))):
+        chance, repair = self._rng.random(), REPAIR_SUM if self._ends_at_a_sum() else REPAIR
+        if found is None and (chance < ONWARD or (chance < repair and self._lost(entry))):
             self._data.freeze()
             latest = tuple(self._feedback.operands[-_LATEST:])
             tokens = self._mutator.repair(Entry(tree_of(self._data), entry.size, latest))
             found = None if tokens is None else self.attempt(tokens)
         return found
+
+    def _ends_at_a_sum(self) -> bool:
+        """Whether the last comparison in vain was of numbers as far apart as two checksums are."""
+        left, right = self._feedback.operands[-1] if self._feedback.operands else (0, 0)
+        return type(left) is int and type(right) is int and abs(left - right) >= _SUMS_APART
 
     def _lost(self, entry: Entry) -> bool:
         """Whether the latest execution failed a comparison that this entry's was equal in."""
