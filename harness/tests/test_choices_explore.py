@@ -5,10 +5,12 @@ from __future__ import annotations
 import gc
 import itertools
 import random
+import zlib
 
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from fuzzfarm.harness.children.choices import explore
 from fuzzfarm.harness.children.choices.cases import of_test
 from fuzzfarm.harness.children.choices.explore import Explorer
 from fuzzfarm.harness.children.choices.feedback import Feedback
@@ -72,3 +74,27 @@ def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
     while explorer.executions < 2000 and max(lengths, default=0) <= 3000:
         explorer.step()
     assert max(lengths) > 3000
+
+
+def test_what_lies_behind_a_checksum_is_varied(monkeypatch) -> None:
+    """Any change of the body breaks the sum, so only test cases that are put right get there."""
+
+    def bodies() -> int:
+        feedback, behind = Feedback(), set()
+        compare = feedback.answers()[2]
+
+        @TERMS
+        @given(st.binary(min_size=8, max_size=8), st.integers(0, 2**32 - 1))
+        def reads(body: bytes, total: int) -> None:
+            if compare(total, zlib.crc32(body), 2, 1, False):
+                feedback.trail.append(1)
+                behind.add(body)
+
+        explorer = Explorer(of_test(reads), feedback, random.Random(1), lambda *_: None)
+        while explorer.executions < 1500:
+            explorer.step()
+        return len(behind)
+
+    usual = bodies()
+    monkeypatch.setattr(explore, "REPAIR_SUM", explore.REPAIR)
+    assert usual > 1.3 * bodies() > 0
