@@ -19,8 +19,8 @@ from fuzzfarm.harness.children.choices.trees import Token, Value, tree_of
 FRESH: Final = 0.1
 """Share of all choices that are drawn in test cases made wholly by chance, which are longer."""
 EARLY: Final = 100
-"""Test cases in which nearly all is left to chance: it finds soonest what is not deep, and a slow
-test has no more than these in its first minute."""
+"""Test cases of a machine in which nearly all is left to chance: it finds soonest what is not deep,
+and a slow machine has no more than these in its first minute."""
 FRESH_EARLY: Final = 0.9
 """Share of the choices of these that are drawn in test cases made wholly by chance."""
 _EACH: Final = 10
@@ -92,6 +92,7 @@ class Explorer:
         """The latest execution failed."""
         self.case = case
         """May be replaced by the same test with other arguments."""
+        self._early = EARLY if case.rules else 0
         self._feedback = feedback
         self._rng = rng
         self._keep = keep
@@ -107,7 +108,7 @@ class Explorer:
     def step(self) -> ConjectureData | None:
         """Data of one more execution when it showed a feature that nothing showed before; else
         None."""
-        share = FRESH if self.executions > EARLY else FRESH_EARLY
+        share = FRESH if self.executions > self._early else FRESH_EARLY
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
             self._fresh += _EACH + len(self._data.nodes)
