@@ -40,6 +40,12 @@ _BETWEEN: Final = {
     "a commit": ("COMMIT", "SET autocommit = 1"),
     "many settings": said.SETTINGS[:12],
 }
+_SHARED: Final = {
+    "reads": said.PREPARED[:4],
+    "writes": said.PREPARED[2:6],
+    "a variable": said.PREPARED[6:7],
+    "a lock and a setting": said.PREPARED[7:9],
+}
 Step = Callable[..., Awaitable[None]]
 
 
@@ -149,6 +155,20 @@ class Sessions(RuleBasedStateMachine):
             await twins.say(*_BETWEEN[between])
             await twins.execute(statement)
             await self.clients.close(twins, statement)
+
+    @step(kind=st.sampled_from(tuple(_SHARED)))
+    async def follow_a_client(self, kind: str) -> None:
+        """Have a new client, whom nothing pins yet, prepare what the one before it did. It writes,
+        executes a while later, and looks at its session after another client has had a turn."""
+        for _ in range(2):
+            twins = await self.clients.replace(0)
+            statements = [await self.clients.prepare(twins, text) for text in _SHARED[kind]]
+        await twins.say(said.WRITES[1])
+        await self.clients.pause(3.0)
+        for statement in filter(None, statements):
+            await twins.execute(statement)
+        await self._say(1, said.WRITES[1])
+        await twins.say(said.SETTINGS_SEEN, *said.STATE_SEEN)
 
     @step(client=CLIENT, text=st.sampled_from((*said.BINDS, *said.STATE_SEEN)))
     async def bind(self, client: int, text: str) -> None:
