@@ -37,7 +37,6 @@ def one(size=1, client="reads", server="answers"):
 
 
 PAUSE = "pause", {"seconds": 3}
-OTHER = say("DO 0", client=1)
 SESSIONS = {
     "timestamp-leaks": [("visit", {"text": "SET timestamp = 1000000000"})],
     "autocommit-unseen": [say("SET autocommit = 0")],
