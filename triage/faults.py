@@ -10,7 +10,8 @@ import dataclasses
 import pathlib
 import shlex
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash, Example
 from fuzzfarm.harness.crashes.store import load
@@ -26,10 +27,14 @@ from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import OfBytes
 from fuzzfarm.targets.registry import Found, Registry
 from fuzzfarm.triage.minimize.jobs import Options as Reduction
-from fuzzfarm.triage.minimize.jobs import minimize_job
+from fuzzfarm.triage.minimize.jobs import Result, minimize_job
 
 MINIMIZE_S = 20.0
-"""Wall seconds to make the input small; what is reached by then is shown."""
+"""Wall seconds of one round of making the input small."""
+ROUNDS: Final = 3
+"""Rounds at most; what is reached by then is shown."""
+FEW_TRIES: Final = 60
+"""Executions below which a round that ran out of time is not the last."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -108,13 +113,27 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
 def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
     """The example of the crash, with its input made small."""
     job = cases.job_of(cases.of_crash(crash, registry), registry, home)
-    result = minimize_job(job, crash.data, home.run("small"), options=reduction)
-    if result.interrupted:
-        raise KeyboardInterrupt  # it was meant for all hunts
-    if result.failure is None:
+    folder = home.run("small")
+    result = in_rounds(lambda data: minimize_job(job, data, folder, options=reduction), crash.data)
+    if result is None or result.failure is None:
         return crash.example
     told = title(result.failure, crash.example.own)
     return dataclasses.replace(crash.example, data=result.data, failure=result.failure, title=told)
+
+
+def in_rounds(minimize: Callable[[bytes], Result], data: bytes) -> Result | None:
+    """The last result that failed again; None: none did. Another round follows one that gained
+    nothing, as a race may not repeat at once, and one in which a slow check had few tries."""
+    best = None
+    for _ in range(ROUNDS):
+        result = minimize(data)
+        if result.interrupted:
+            raise KeyboardInterrupt  # it was meant for all hunts
+        best = result if result.reproducible else best
+        if result.complete or (result.data != data and result.executions >= FEW_TRIES):
+            break
+        data = result.data
+    return best
 
 
 def _first_crash(

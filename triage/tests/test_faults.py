@@ -9,6 +9,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Done, Farm
 from fuzzfarm.targets import faults
+from fuzzfarm.triage.faults import in_rounds
+from fuzzfarm.triage.minimize.jobs import Result
 
 INIT = '''
 """A reader of lengths, for tests."""
@@ -124,3 +126,30 @@ def test_a_fault_is_planted_for_a_while_only() -> None:
             assert not faults.on("one")
         assert faults.on("one")
     assert not faults.on("one")
+
+
+@pytest.mark.parametrize(
+    ("rounds", "given", "left"),
+    [
+        ([(b"a", 1, 500, False)], [b"abc"], b"a"),
+        ([(b"abc", 1, 5, True)], [b"abc"], b"abc"),
+        ([(b"abc", 0, 0, False), (b"a", 1, 500, False)], [b"abc", b"abc"], b"a"),
+        (
+            [(b"ab", 1, 9, False), (b"a", 1, 9, False), (b"a", 0, 0, False)],
+            [b"abc", b"ab", b"a"],
+            b"a",
+        ),
+        ([(b"abc", 0, 0, False)] * 3, [b"abc"] * 3, None),
+    ],
+)
+def test_a_race_and_a_slow_check_get_further_rounds(rounds, given, left) -> None:
+    asked = []
+
+    def minimize(data: bytes) -> Result:
+        small, failed, executions, complete = rounds[len(asked)]
+        asked.append(data)
+        return Result(small, len(data), "", None, failed, 1, complete, executions, 1.0)
+
+    result = in_rounds(minimize, b"abc")
+    assert (asked, result and result.data) == (given, left)
+    assert result is None or result.reproducible
