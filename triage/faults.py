@@ -113,8 +113,10 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
 def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
     """The example of the crash, with its input made small."""
     job = cases.job_of(cases.of_crash(crash, registry), registry, home)
-    folder = home.run("small")
-    result = in_rounds(lambda data: minimize_job(job, data, folder, options=reduction), crash.data)
+    folders = (home.run(f"small-{number}") for number in range(ROUNDS))
+    result = in_rounds(
+        lambda data: minimize_job(job, data, next(folders), options=reduction), crash.data
+    )
     if result is None or result.failure is None:
         return crash.example
     told = title(result.failure, crash.example.own)
