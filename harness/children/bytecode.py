@@ -78,7 +78,8 @@ def keep() -> None:
         if path.startswith(brought):  # or each environment would compile the farm and Hypothesis
             name, slash, rest = path.removeprefix(brought).partition("/")
             with contextlib.suppress(OSError):  # it is no link
-                place = os.readlink(brought + name)  # noqa: PTH115 - pathlib is slower
+                # This runs at each import of a brought module, and the result has to be a str.
+                place = os.readlink(brought + name)  # noqa: PTH115 - a Path costs time for nothing
                 path = place + slash + rest
         if not is_told and _fits(beside := _beside(path), path):
             return beside

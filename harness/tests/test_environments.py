@@ -271,7 +271,7 @@ def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
 
 
 def test_what_is_brought_along_is_compiled_once_for_all(envs: pathlib.Path) -> None:
-    """Its code is kept under the path that its link leads to."""
+    """The bytecode file of a linked package is named by the link's target, not the environment."""
     code = (
         "import sys; sys.dont_write_bytecode = True; "
         "from fuzzfarm.harness.children import bytecode; bytecode.keep(); "
