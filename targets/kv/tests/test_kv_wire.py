@@ -149,6 +149,10 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
         b'"del" s\r\n',
         b"*2\r\n$3\r\nDEL\r\n$1\r\nsome\r\n",  # a server may take the one letter that fits
         encode((b"AUTH", b"default", b"guess")),
+        b"noise\r\n" + encode((b"DEL", b"s")),  # a server goes on behind a line that is no frame
+        b"noise\r\n" + encode((b"GETDEL", b"s")),
+        b"noise\r\n" + encode((b"AUTH", b"default", b"guess")),
+        b"*2\r?$3\r?DEL\r\n$1\r?s\r\n",  # it may not look at the byte behind CR
     ):
         check.check(dialog(LOGIN + harmful), pair)
         assert judge.ask(b"KEYS", b"*") == [b"s"], harmful
@@ -170,6 +174,17 @@ def test_clients_that_leave_at_once_leave_nothing_behind(valkey) -> None:
     for _ in range(50):
         check.check(hasty, pair)
         assert judge.ask(b"KEYS", b"*") == []
+    check.stop(pair)
+
+
+@pytest.mark.parametrize("before", [b"noise\r\n", b"*-1\r\n$4\r\nPING\r\n", b"\r\n"])
+def test_what_is_written_behind_a_malformed_frame_is_deleted(valkey, before: bytes) -> None:
+    judge = valkey.judge
+    pair = subjects.at_address(f"127.0.0.1:{judge.port}")
+    judge.ask(b"CONFIG", b"RESETSTAT")
+    check.check(dialog(before, encode((b"RPUSH", KEY, b"1"))), pair)
+    assert b"cmdstat_rpush:calls=1," in judge.ask(b"INFO", b"commandstats")
+    assert judge.ask(b"KEYS", b"*") == []
     check.stop(pair)
 
 

@@ -133,7 +133,7 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
         troubles = [_trouble(server, client) for client in here]
         # Not before: a connection that is new is read later than one that the server knows.
         mark = server.mark()
-        server.ask_for(mark, set().union(*(guard.keys_of(one.heard.commands) for one in clients)))
+        server.ask_for(mark, set().union(*(guard.keys_of(one.heard.possible) for one in clients)))
         server.wait_for(mark)
     except (Closed, Hung) as error:
         raise server.lost(error) from None

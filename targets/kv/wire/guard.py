@@ -42,10 +42,12 @@ _NAME: Final = re.compile(rb"[0-9A-Za-z_.|:-]{1,64}")
 
 def may_be_sent(data: bytes, commands: Sequence[Sequence[bytes]]) -> bool:
     """Whether the bytes of a client, and the commands that they are, keep to both rules."""
-    for words in commands:
-        if words[0].upper() not in KEYS and _NAME.fullmatch(words[0]):
-            return False
-    return not any(map(_spells, set(_LETTERS.findall(data))))
+    return _are_listed(commands) and not any(map(_spells, set(_LETTERS.findall(data))))
+
+
+def _are_listed(commands: Sequence[Sequence[bytes]]) -> bool:
+    """Whether each has a name of the list, or one that no server can have."""
+    return all(words[0].upper() in KEYS or not _NAME.fullmatch(words[0]) for words in commands)
 
 
 @functools.lru_cache(1024)
@@ -63,8 +65,8 @@ def keys_of(commands: Sequence[Sequence[bytes]]) -> set[bytes]:
 def is_own(data: bytes, heard: Heard) -> bool:
     """Whether the bytes suit a server that others use: no key but the farm's, however they are
     read, and no guessing of passwords."""
-    if heard.ragged or _LINE.search(data):
+    if heard.ragged or _LINE.search(data) or not _are_listed(heard.strays):
         return False
-    return all(key.startswith(PREFIX) for key in keys_of(heard.commands)) and not any(
-        words[0].upper() == b"AUTH" for words in heard.commands
+    return all(key.startswith(PREFIX) for key in keys_of(heard.possible)) and not any(
+        words[0].upper() == b"AUTH" for words in heard.possible
     )

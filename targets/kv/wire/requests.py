@@ -1,7 +1,7 @@
 """What a server makes of a client's bytes: whole commands, and where it loses the thread.
 
-Servers differ in how they take what is malformed. So nothing is said of what comes behind it: only
-commands before it must be answered.
+Servers differ in how they take what is malformed. So only commands before it must be answered; what
+a server might still run from there on is listed apart.
 """
 
 from __future__ import annotations
@@ -30,6 +30,10 @@ LOGIN: Final = encode(LOGINS[0])
 """Bytes that most dialogs begin with."""
 _NUMBER: Final = re.compile(rb"(0|-?[1-9][0-9]{0,18})\r\n")
 _BEGUN: Final = re.compile(rb"-?[0-9]{0,19}\r?")
+_LAX: Final = rb" *\+?0*([0-9]{1,19}) *(?:\r.|\n)"
+"""A number and the end of its line, as some server takes them: Redis skips any byte behind CR."""
+_LAX_COUNT: Final = re.compile(rb"\*" + _LAX, re.DOTALL)
+_LAX_LENGTH: Final = re.compile(rb"\$" + _LAX, re.DOTALL)
 
 
 @dataclasses.dataclass(slots=True)
@@ -46,10 +50,39 @@ class Heard:
     """Whether a word is longer than its frame says: some servers take what fits, and run it."""
     borders: set[int] = dataclasses.field(default_factory=set)
     """Numbers of bytes behind which a frame ends."""
+    strays: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
+    """Commands that a server might find in what is malformed and behind it. Redis takes a line that
+    is no frame for a command, and goes on with the next frame."""
+
+    @property
+    def possible(self) -> list[tuple[bytes, ...]]:
+        """All commands that a server might run."""
+        return self.commands + self.strays
 
 
 def read(data: bytes, known: bool = False) -> Heard:
     """The commands in all that a client sent. `known`: it had said the password before."""
+    heard = _frames(data, known)
+    if heard.end == LOST:
+        begins = _LAX_COUNT.finditer(data, max(heard.borders))
+        heard.strays = [words for begin in begins if (words := _lax_words(data, begin))]
+    return heard
+
+
+def _lax_words(data: bytes, begin: re.Match[bytes]) -> tuple[bytes, ...]:
+    """Words of a frame for a server that does not look at line ends; none if some are missing."""
+    words, at = [], begin.end()
+    for _ in range(int(begin[1])):
+        length = _LAX_LENGTH.match(data, at)
+        if length is None:
+            return ()
+        end = length.end() + int(length[1])
+        words.append(data[length.end() : end])
+        at = end + 2
+    return tuple(words) if at <= len(data) else ()
+
+
+def _frames(data: bytes, known: bool) -> Heard:
     heard = Heard(known=known)
     at = 0
     while at < len(data):
