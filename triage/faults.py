@@ -31,6 +31,8 @@ from fuzzfarm.triage.minimize.jobs import Result, minimize_job
 
 MINIMIZE_S = 20.0
 """Wall seconds of one round of making the input small."""
+MINIMIZE_DRAWN_S = 60.0
+"""Wall seconds of a round for a test case of Hypothesis, for which hundreds of steps are tried."""
 ROUNDS: Final = 3
 """Rounds at most; what is reached by then is shown."""
 FEW_TRIES: Final = 60
@@ -95,7 +97,8 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     is_drawn = not isinstance(found.target.checks[known.checks[0]], OfBytes)
     example = known.example
     if terms.minimizes:
-        reduction = Reduction(seconds=MINIMIZE_S, parallel=terms.parallel, by_kind=is_drawn)
+        limit_s = MINIMIZE_DRAWN_S if is_drawn else MINIMIZE_S
+        reduction = Reduction(seconds=limit_s, parallel=terms.parallel, by_kind=is_drawn)
         example = _small(home, registry, known, reduction)
     return Hunt(
         target=found.name,

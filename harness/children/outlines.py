@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 NAME: Final = "outline.json"
@@ -22,22 +23,28 @@ class Outline(NamedTuple):
     another one follows."""
     lists: tuple[tuple[Item, ...], ...] = ()
     """Items of each list within the beginning, outer lists first."""
+    spare: Iterable[bytes] = ()
+    """Stored choices of other steps that the machine could take; each ends with False. They are
+    drawn as they are asked for."""
 
 
-def write(folder: pathlib.Path, outline: Outline) -> None:
-    """Put it into the folder of its execution."""
-    told = [outline.beginning.hex(), [step.hex() for step in outline.steps], outline.lists]
+def write(folder: pathlib.Path, outline: Outline, *, spare: bool = False) -> None:
+    """Put it into the folder of its execution. `spare`: with those steps, which take a while."""
+    steps = [step.hex() for step in outline.steps]
+    others = [step.hex() for step in outline.spare] if spare else []
+    told = [outline.beginning.hex(), steps, outline.lists, others]
     (folder / NAME).write_text(json.dumps(told), encoding="ascii")
 
 
 def read(folder: pathlib.Path) -> Outline:
     """The outline of the execution in a folder; an empty one unless a test case ran to its end."""
     try:
-        beginning, steps, lists = json.loads((folder / NAME).read_bytes())
+        beginning, steps, lists, spare = json.loads((folder / NAME).read_bytes())
     except (FileNotFoundError, ValueError):  # the process died, or did so as it wrote
         return Outline()
     return Outline(
         bytes.fromhex(beginning),
         tuple(map(bytes.fromhex, steps)),
         tuple(tuple((start, end) for start, end in items) for items in lists),
+        tuple(map(bytes.fromhex, spare)),
     )

@@ -2,9 +2,10 @@
 
 This process imports the subject and never runs an input itself: for every request it forks, and
 the fork runs one input and ends. Requests are JSON lines on stdin (`check`, `input`, `folder`,
-`limited`: whether memory is), answers go to the channel: `began` with the fork's pid, `outcome`
-unless it died, then `ended` with its code. A subject that starts threads when imported cannot be
-forked: then this process runs one input itself and ends.
+`limited`: whether memory is, `spare`: whether the outline has such steps), answers go to the
+channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
+subject that starts threads when imported cannot be forked: then this process runs one input itself
+and ends.
 """
 
 from __future__ import annotations
@@ -49,7 +50,8 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
         limits.limit_memory(loaded.check.memory_mib)
     *earlier, data = rows.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
-    run = loaded.run if loaded.case is None else telling(loaded.case, folder / PROGRAM)
+    case, spare = loaded.case, request["spare"]
+    run = loaded.run if case is None else telling(case, folder / PROGRAM, spare=spare)
     runs, threads = 0, set(threading.enumerate())
 
     def execute(data: bytes) -> BaseException | None:
@@ -83,12 +85,13 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
         channel.say(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
 
 
-def telling(case: Tells, path: pathlib.Path) -> Callable[[bytes, Any], None]:
-    """Runs a test case and writes what it does to `path`, line by line: it may be the last."""
+def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
+    """A function that runs a test case and writes what it does to `path`, line by line: it may be
+    the last. `spare`: whether the outline beside it has such steps."""
 
     def write(said: object, program: TextIO) -> None:
         if isinstance(said, outlines.Outline):
-            outlines.write(path.parent, said)
+            outlines.write(path.parent, said, spare=spare)
         else:
             print(said, file=program)
 

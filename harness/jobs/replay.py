@@ -65,7 +65,7 @@ class Replayer:
         self._number = 0
         self._is_single = True
         """Whether the input needs none before it, each with a time limit of its own."""
-        self._busy = False
+        self._busy = self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
         self._began_s = self._starved_s = 0.0
@@ -121,7 +121,7 @@ class Replayer:
 
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
-        worker.request({**request, "check": self._spec.check})
+        worker.request({**request, "check": self._spec.check, "spare": self._spare})
         self._pid, self._outcome = None, None
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
@@ -158,8 +158,14 @@ class Replayer:
             raise kind(f"{outcome.refused}{looked}")
         return outcome
 
-    def outline(self) -> outlines.Outline:
-        """The outline of the last input; empty unless it is a test case whose process survived."""
+    def outline(self, data: bytes, *, spare: bool) -> outlines.Outline:
+        """The outline that one execution of `data` shows, with spare steps or without; empty unless
+        it is a test case whose process survives."""
+        self._spare = spare
+        try:
+            self.run(data)
+        finally:
+            self._spare = False
         return outlines.read(self._folder)
 
     def close(self) -> None:

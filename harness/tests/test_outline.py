@@ -44,10 +44,28 @@ def test_any_steps_can_be_left_out(seed):
     case.execute(data)
     first, *whole = done
     case.narrate(data.choices, said.append)
-    beginning, steps, _ = said[-1]
+    beginning, steps, *_ = said[-1]
     case.replay(choices_from_bytes(beginning + b"".join(steps[:-1:3]) + steps[-1]))
     assert len(steps) == len(whole) > 10
     assert done == [first, *whole[:-1:3], whole[-1]]
+
+
+def test_spare_steps_differ_and_each_can_stand_alone(tmp_path):
+    done, said = [], []
+    case = cases.case_of(Machine(machine=f"{__name__}:machine", summary="notes"), done, "notes")
+    data = ConjectureData(random=random.Random(0))
+    case.execute(data)
+    case.narrate(data.choices, said.append)
+    outlines.write(tmp_path, said[-1])
+    assert outlines.read(tmp_path).spare == ()
+    outlines.write(tmp_path, said[-1], spare=True)
+    outline, taken = outlines.read(tmp_path), []
+    for step in outline.spare:
+        case.replay((*choices_from_bytes(outline.beginning + step)[:-1], True))
+        taken += done[1:]
+    lists = [tuple(one) for one in taken if isinstance(one, list)]
+    assert taken.count(None) == 1
+    assert len(lists) == len(set(lists)) > 20
 
 
 def test_any_item_of_a_list_can_be_left_out(tmp_path):

@@ -25,6 +25,7 @@ SIZES: Final = (*SMALL * 30, *(65535, 65536, 300_000) * 12, MAX_PAYLOAD - 15, MA
 SHAPES: Final = ("one row", "two rows", "two results", "an error", "in a transaction", "long query")
 READERS: Final = ("reads", "reads", "reads slowly", "leaves at once", "leaves within the reply")
 _MARK: Final = re.compile(r"mark-\d\d-\d\d")
+_LATE_MARK: Final = "mark-99-00"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -64,8 +65,8 @@ async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
     plan = [[dataclasses.replace(it, size=min(it.size, most)) for it in own] for own in plan]
     await asyncio.gather(*(_client(rig, number, own) for number, own in enumerate(plan)))
     await rig.leave(*rig.clients)
-    await _require_whole(rig)
     stand = rig.stand
+    await _require_whole(rig, one_more=bool(stand.pool and stand.taps))
     for tap in stand.taps:
         if tap.most > stand.pool > 0:
             raise Violation("stream: more connections than the pool may have", f"{tap.most}")
@@ -77,14 +78,23 @@ async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
     await _require_whole(rig)
 
 
-async def _require_whole(rig: Rig) -> None:
-    """As many clients as the pool has connections read, and then have a transaction at once."""
+async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
+    """As many clients as the pool has connections read, and then have a transaction at once.
+    `one_more` asks meanwhile: a pool that exceeds its size shows it without the luck of a race."""
     clients = [await rig.connect() for _ in range(min(rig.stand.pool or POOL, POOL))]
     for number, client in enumerate(clients):
         for turn, shape in enumerate(("one row", "in a transaction")):
             exchange = Exchange(shape, 1, "reads", "answers", 0, [])
             await _exchange(rig, client, f"mark-9{number}-{turn:02}", exchange)
+    if not one_more:
+        await rig.leave(*clients)
+        return
+    late, (text, rows) = await rig.connect(), query("one row", 1, _LATE_MARK)
+    await late.send(wire.QUERY + f"BEGIN; {text}".encode())  # for the server that the others hold
+    await give_way(4)
     await rig.leave(*clients)
+    _judge(await late.answer(), _LATE_MARK, rows, is_harmed=False)
+    await rig.leave(late)
 
 
 async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:

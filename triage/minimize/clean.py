@@ -22,10 +22,9 @@ class Clean:
         """How one execution of `data` ends; FarmError when it cannot take place."""
         return self._replayer(0).run(data)
 
-    def outline(self, data: bytes) -> Outline:
-        """The steps or lists of a test case, as one execution shows them."""
-        self.run(data)
-        return self._replayer(0).outline()
+    def outline(self, data: bytes, spare: bool) -> Outline:
+        """The steps or lists of a test case, as one execution shows them; spare steps if asked."""
+        return self._replayer(0).outline(data, spare=spare)
 
     def repeat(
         self, data: bytes, times: int, at_once: int, stop: Callable[[], bool]

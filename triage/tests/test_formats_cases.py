@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 from collections.abc import Callable
 from typing import Any
@@ -10,9 +11,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.database import choices_to_bytes
+from hypothesis.stateful import RuleBasedStateMachine, rule
 
-from fuzzfarm.harness.children.choices.cases import of_test
-from fuzzfarm.triage.minimize.formats.cases import Cases
+from fuzzfarm.harness.children.choices.cases import Case, case_of, of_test
+from fuzzfarm.targets.kinds import Machine
+from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
 from fuzzfarm.triage.minimize.reducer import reduce
 from fuzzfarm.triage.minimize.search import Calling, Search
 
@@ -63,6 +66,66 @@ def test_what_is_no_test_case_is_not_smaller() -> None:
     assert order(HEAD + choices_to_bytes((1,))) < order(HEAD + choices_to_bytes((2,)))
 
 
+def outlines_of(case: Case) -> Outlines:
+    def outline(data: bytes, _spare: bool) -> Any:
+        said: list[Any] = []
+        with contextlib.suppress(ValueError):
+            case.tell(data, said.append)
+        return said[-1]
+
+    return outline
+
+
+def counter(_subject: object) -> type[RuleBasedStateMachine]:
+    class Counter(RuleBasedStateMachine):
+        count, is_open = 0, False
+
+        @rule()
+        def a_one(self) -> None:
+            self.count += 1
+
+        @rule()
+        def b_open(self) -> None:
+            self.is_open = True
+
+        @rule(number=st.sampled_from((0, 5, 7, 2)))
+        def c_some(self, number: int) -> None:
+            self.count += number
+
+        def teardown(self) -> None:
+            if self.count == 2 and (self.is_open or not _subject):
+                raise ValueError("two")
+
+    return Counter
+
+
+@pytest.mark.parametrize(
+    ("must_open", "rules", "left"),
+    [(False, (0, 0), ["c_some(number=2)"]), (True, (1, 0, 0), ["b_open()", "c_some(number=2)"])],
+)
+def test_one_step_takes_the_place_of_several(must_open, rules, left) -> None:
+    """None of them can be left out."""
+    case = case_of(Machine(machine=f"{__name__}:counter", summary="counts"), must_open, "counter")
+
+    def shows(data: bytes) -> bool:
+        try:
+            case.run(data, None)
+        except ValueError:
+            return True
+        return False
+
+    cases = Cases(outline=outlines_of(case))
+    steps = [one for number in rules for one in (number, False, False)]
+    data = cases.dumps((False, 0, *steps[:-1], True))
+    assert shows(data)
+    said: list[Any] = []
+    with pytest.raises(ValueError, match="two"):
+        case.tell(
+            reduce(Search(Calling(shows), data, order=cases.order), cases.passes()), said.append
+        )
+    assert [line.removeprefix("state.") for line in said[2:-2]] == left
+
+
 def test_items_of_lists_are_left_out_in_few_tries() -> None:
     """A test that waits for a server has time for a few dozen."""
     drawn: list[Any] = []
@@ -71,17 +134,12 @@ def test_items_of_lists_are_left_out_in_few_tries() -> None:
     def test(rows: Any) -> None:
         drawn.append(rows)
 
-    def outline(data: bytes) -> Any:
-        said: list[Any] = []
-        of_test(test).tell(data, said.append)
-        return said[-1]
-
     def shows(data: bytes) -> bool:
         of_test(test).run(data, None)
         return {(1, 2), (3, 0)} <= {item for row in drawn[-1] for item in row}
 
     rows = [(True, *(one for at in range(3) for one in (True, row, at)), False) for row in range(5)]
-    cases = Cases(outline=outline)
+    cases = Cases(outline=outlines_of(of_test(test)))
     search = Search(Calling(shows), cases.dumps((*sum(rows, ()), False)), order=cases.order)
     cases.passes()[0](search)
     assert len(drawn) <= 25

@@ -19,6 +19,7 @@ from hypothesis.errors import StopTest, UnsatisfiedAssumption
 from hypothesis.reporting import with_reporter
 
 from fuzzfarm.harness.children import strays
+from fuzzfarm.harness.children.choices import spare
 from fuzzfarm.harness.children.choices.internals import (
     ConjectureData,
     Status,
@@ -87,7 +88,8 @@ class Case:
             # An outline must not hide the failure: the subject may hold all memory that it may
             # have, and an interruption may have left Hypothesis's record of spans half written.
             with contextlib.suppress(MemoryError, AssertionError, IndexError):
-                say(outliner.outline())
+                others = spare.steps(outliner.rules, lambda test: of_test(test).execute)
+                say(outliner.outline()._replace(spare=others))
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that `stored` describes; bytes that describe none do nothing."""

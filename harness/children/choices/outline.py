@@ -6,6 +6,7 @@ choice depends on all steps before it. An outline has the same steps with no rul
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from hypothesis.database import choices_to_bytes
@@ -22,6 +23,8 @@ class Outliner:
         self._steps: list[tuple[int, int, int]] = []
         """Place of a step's first choice, number of its rule, and place of its first argument."""
         self._chosen_at = 0
+        self.rules: Sequence[Rule] = ()
+        """Rules of the machine in the order of their numbers, once a step is drawn."""
         self._usual = data.draw
         vars(data)["draw"] = self._draw
 
@@ -31,7 +34,8 @@ class Outliner:
         if type(value) is Rule:
             self._chosen_at = len(self._data.nodes)
         elif type(strategy) is RuleStrategy:
-            number = [*map(id, strategy.rules)].index(id(value[0]))
+            self.rules = strategy.rules
+            number = [*map(id, self.rules)].index(id(value[0]))
             self._steps.append((start, number, self._chosen_at))
         return value
 
@@ -41,12 +45,17 @@ class Outliner:
             return Outline(choices_to_bytes(self._data.choices), lists=_lists(self._data))
         choices = self._data.choices
         first, *ends = [start for start, _, _ in self._steps]
-        steps = [
-            (number, False, *choices[at:end])  # False: the rule is not switched off
+        steps = tuple(
+            step(number, choices[at:end])
             for (_, number, at), end in zip(self._steps, [*ends, len(choices)], strict=True)
-        ]
+        )
         beginning = (*choices[:first], 0)  # 0: the chance that a rule is
-        return Outline(choices_to_bytes(beginning), tuple(map(choices_to_bytes, steps)))
+        return Outline(choices_to_bytes(beginning), steps)
+
+
+def step(number: int, choices: Sequence[Any]) -> bytes:
+    """Stored choices of a step: the number of its rule, and the choices that follow that."""
+    return choices_to_bytes((number, False, *choices))  # False: the rule is not switched off
 
 
 def _lists(data: ConjectureData) -> tuple[tuple[Item, ...], ...]:

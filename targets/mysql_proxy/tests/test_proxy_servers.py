@@ -74,7 +74,7 @@ STREAMS = {
     "half-read-recycled": [[one(300_000, "leaves at once", "is late")]],
     "dead-recycled": [[one()]],
     "permit-lost": [[one(server="dies")] * 2],
-    "pool-overshoots": [[one(server="is late")] * 3] * 5,
+    "pool-overshoots": [[one()]],
 }
 BOTH = pytest.mark.parametrize("rig", ["reference", "haproxy"], indirect=True)
 

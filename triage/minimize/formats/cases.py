@@ -11,7 +11,7 @@ import functools
 import itertools
 import math
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from hypothesis.database import choices_from_bytes, choices_to_bytes
@@ -31,9 +31,12 @@ from fuzzfarm.triage.minimize.search import RANKS
 
 Choices = tuple[Any, ...]
 """Bools, whole numbers, floats, texts and bytes, as a test drew them."""
-Outlines = Callable[[bytes], Outline]
-"""Function from a stored test case to its outline."""
+Outlines = Callable[[bytes, bool], Outline]
+"""Function from a stored test case, and whether spare steps are wanted, to its outline."""
 
+FEW_STEPS = 3
+"""Steps of a test case, at most, for which other steps are tried: each place costs hundreds of
+executions."""
 COUNTS_UP_TO = 64
 """Choices of a test case in which any number may be the count of what follows it."""
 MAX_ITEM = 3
@@ -74,7 +77,7 @@ class Cases:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """All passes, coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
-            *(self._parts, cut_tail, blocks, counted, windows, pairs),
+            *(self._parts, self._other_steps, cut_tail, blocks, counted, windows, pairs),
             *(numbers, together, contents),
         )
         return tuple(compose(self, pass_) for pass_ in several)
@@ -82,8 +85,8 @@ class Cases:
     def _parts(self, problem: Problem[Choices]) -> None:
         """Leave out whole steps of a machine, or whole items of lists. Any other cut shifts what
         is read behind it, and a slow test has time for few tries."""
-        told = self.outline(self.dumps(problem.current)) if self.outline else Outline()
-        parts = [tuple(choices_from_bytes(part) or ()) for part in (told.beginning, *told.steps)]
+        told = self._outline(problem.current)
+        parts = _parsed((told.beginning, *told.steps))
         plain = tuple(itertools.chain(*parts))
         if not plain or not (plain == problem.current or problem.is_interesting(plain)):
             _guessed_steps(problem)
@@ -91,6 +94,26 @@ class Cases:
             _known_steps(problem, parts[0], parts[1:])
         else:
             _known_items(problem, told.lists)
+
+    def _other_steps(self, problem: Problem[Choices]) -> None:
+        """Put one step in place of all, or of two neighbours. Where none can be left out, another
+        rule, or other arguments, may still do the work of several."""
+        is_machine = self.outline is not None and len(_step_starts(problem.current)) > 2
+        if not is_machine or not 1 < len(self._outline(problem.current).steps) <= FEW_STEPS:
+            return
+        told = self._outline(problem.current, spare=True)
+        beginning, *steps = _parsed((told.beginning, *told.steps))
+        spare = _parsed(told.spare)
+        kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in range(len(steps) - 1))]
+        ways = ((beginning, *before, one, *behind) for before, behind in kept for one in spare)
+        problem.first((*[*itertools.chain(*way)][:-1], True) for way in ways)  # True: it stops
+
+    def _outline(self, case: Choices, *, spare: bool = False) -> Outline:
+        return self.outline(self.dumps(case), spare) if self.outline else Outline()
+
+
+def _parsed(parts: Iterable[bytes]) -> list[Choices]:
+    return [tuple(choices_from_bytes(part) or ()) for part in parts]
 
 
 def _known_steps(problem: Problem[Choices], beginning: Choices, steps: list[Choices]) -> None:
