@@ -8,6 +8,7 @@ then is luck: the function that hangs is the innermost one that did not return f
 
 from __future__ import annotations
 
+import collections
 import hashlib
 import itertools
 import signal
@@ -54,6 +55,8 @@ class Watch:
         self._endless: list[FrameType] = []
         """Calls under test, outermost first, that were there at every look since half of the
         time."""
+        self._paths: collections.Counter[str] = collections.Counter()
+        """Path (`_path`) → number of those looks that found the execution on it."""
         self._known = dict(hang.split(" ", 1) for hang in known_hangs)
         """Path (`_path`) of each hang that was waited for already, also by earlier workers → the
         function that it is in."""
@@ -85,6 +88,7 @@ class Watch:
             self._last = count
             self._ticks = 0
             self._endless = []
+            self._paths.clear()
             return
         self._ticks += 1
         self._slowest = max(self._slowest, self._ticks)
@@ -94,9 +98,13 @@ class Watch:
         path = self._path(frame)
         if 2 * used_s >= self._timeout_s:
             self._see(frame)
+            self._paths[path] += 1
         if used_s >= self._timeout_s or path in self._known:
+            if path not in self._known:  # the last look may be on a path that is seldom met again
+                ((path, _),) = self._paths.most_common(1)
             self._known.setdefault(path, _name_of(self._endless[-1] if self._endless else frame))
             self._ticks, self._endless = 0, []
+            self._paths.clear()
             self._raised += 1
             said = f"no end after {self._timeout_s:g} s of CPU time"
             raise Hang(f"{said}{ENDLESS_IN}{self._known[path]}")

@@ -18,13 +18,12 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from fuzzfarm.harness import early
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 ROOT = pathlib.Path(early.ROOT)
 COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
 BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
 """Variables that say where compiled code goes."""
-FEW_PLUGINS = {"PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle"}
-"""Variables with which pytest leaves out what subjects bring along: it doubles its start."""
 LIMIT_S = 300.0
 """Wall seconds after which a command of a test counts as hung, however busy the machine is."""
 

@@ -12,7 +12,8 @@ from click.testing import CliRunner, Result
 
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
-from fuzzfarm.harness.tests.farm import FEW_PLUGINS, places_of_code
+from fuzzfarm.harness.tests.farm import places_of_code
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets import contract, registry, selection
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Fuzz

@@ -102,6 +102,7 @@ def test_a_hang_is_in_the_function_that_does_not_return(
     second = watch_in(30.0, known=first.watch.known_hangs)
     with pytest.raises(Hang, match=rf"\.{loop.__name__}$"):
         second.execute(loop)
+    assert second.watch.slowest_s < 2
 
 
 def test_a_known_path_is_cut_short(watch_in: WatchIn) -> None:

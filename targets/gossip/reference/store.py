@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import base64
 import dataclasses
+import functools
 import hashlib
 from collections.abc import Callable
 from typing import Final
@@ -169,6 +170,7 @@ class Store:
         return None if has_ended else last
 
 
+@functools.lru_cache(4096)  # every look at a key reads the entries of all members
 def _read(name: str, text: str | None) -> Write | None:
     """The write that an entry tells; None for what is none."""
     text = text or ""

@@ -221,10 +221,10 @@ class Schedule:
         return known
 
     def _computed(self, day: datetime.date) -> list[Moment]:
-        walls = [datetime.datetime.combine(day, time) for time in self._times]
-        offset = self._steady(day)
-        if offset is not None and (not offset or walls[0].year not in (1, datetime.MAXYEAR)):
-            return [(wall - offset).replace(tzinfo=UTC) for wall in walls]
+        combine, offset = datetime.datetime.combine, self._steady(day)
+        if offset is not None and (not offset or day.year not in (1, datetime.MAXYEAR)):
+            return [combine(day, time, UTC) - offset for time in self._times]
+        walls = [combine(day, time) for time in self._times]
         moments = {moment for wall in walls for moment in self._of_wall(wall)}
         return sorted(moments)
 
