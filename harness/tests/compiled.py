@@ -7,15 +7,13 @@ others when it comes to theirs. A pytest plugin, named in pyproject.toml.
 
 from __future__ import annotations
 
-import contextlib
 import gc
 import pathlib
-import sys
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 
 import pytest
 
-from fuzzfarm.harness.children import bytecode, start
+from fuzzfarm.harness.children import start
 
 
 @pytest.hookimpl(wrapper=True)
@@ -28,8 +26,7 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
     folders[:] = usual[first:] + usual[:first]
     gc.disable()  # all that is imported stays: no test should have to look through it
     try:
-        with _kept():
-            return (yield)
+        return (yield)
     finally:
         folders[:] = usual
         start.loaded()
@@ -44,15 +41,3 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def _is_folder(name: str) -> bool:
     return pathlib.Path(name).is_dir()
-
-
-@contextlib.contextmanager
-def _kept() -> Iterator[None]:
-    """A context in which code is kept, away from its sources when Python is told to leave none."""
-    before, place = (sys.pycache_prefix, sys.dont_write_bytecode), bytecode.folder()
-    if sys.dont_write_bytecode and place is not None:
-        sys.pycache_prefix, sys.dont_write_bytecode = str(place / "bytecode"), False
-    try:
-        yield
-    finally:
-        sys.pycache_prefix, sys.dont_write_bytecode = before

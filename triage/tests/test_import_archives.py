@@ -274,7 +274,9 @@ def test_bombs_take_little_memory_and_time(take: Callable[..., Taken]) -> None:
     header.size = 1 << 30
     pax = special(tarfile.XHDTYPE)
     pax.size = 1 << 30
-    huge_window = lzma.compress(b"x", filters=[{"id": lzma.FILTER_LZMA2, "dict_size": 1 << 30}])
+    # Any other way to find matches begins by clearing a table of a gigabyte.
+    huge = {"id": lzma.FILTER_LZMA2, "dict_size": 1 << 30, "mf": lzma.MF_BT2}
+    huge_window = lzma.compress(b"x", filters=[huge])
     directory = bytearray(zipped((NAME, b"")))
     at = directory.rindex(b"PK\x05\x06")
     directory[at + 12 : at + 16] = struct.pack("<I", 1 << 30)

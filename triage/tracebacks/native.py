@@ -28,7 +28,7 @@ _SIGNALS = {
 _LATE = re.compile(
     r"(?i)time_?d?_?out\w*$|^timeout|hang$|alarm\w*$|deadline\w*$|^KeyboardInterrupt$"
 )
-_SAID = ("Fatal Python error: ", "Sanitizer: ", " signal SIG")
+_SAID = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\):\Z|\)!\Z")
 
 
 def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
@@ -36,7 +36,7 @@ def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
     found = [
         (at, start)
         for at, line in enumerate(lines)
-        if line.endswith((" first):", ")!")) or any(said in line for said in _SAID)
+        if _SAID.search(line)
         if (start := _FATAL.fullmatch(line))
     ]
     named = [item for item in found if any(list(item[1].groups())[1:])] or found
