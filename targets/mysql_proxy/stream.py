@@ -79,13 +79,13 @@ async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
 
 
 async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
-    """As many clients as the pool has connections read, and then have a transaction at once.
+    """As many clients as the pool has connections read at once, then have a transaction at once.
     `one_more` asks meanwhile: a pool that exceeds its size shows it without the luck of a race."""
     clients = [await rig.connect() for _ in range(min(rig.stand.pool or POOL, POOL))]
+    await _read_at_once(rig, clients)
     for number, client in enumerate(clients):
-        for turn, shape in enumerate(("one row", "in a transaction")):
-            exchange = Exchange(shape, 1, "reads", "answers", 0, [])
-            await _exchange(rig, client, f"mark-9{number}-{turn:02}", exchange)
+        exchange = Exchange("in a transaction", 1, "reads", "answers", 0, [])
+        await _exchange(rig, client, f"mark-9{number}-01", exchange)
     if not one_more:
         await rig.leave(*clients)
         return
@@ -95,6 +95,24 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
     await rig.leave(*clients)
     _judge(await late.answer(), _LATE_MARK, rows, is_harmed=False)
     await rig.leave(late)
+
+
+async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
+    """Have each client read; where the farm can, it holds the replies until all queries have
+    reached a server. Else one connection to a replica would do for all."""
+    taps = rig.stand.taps if rig.stand.pool else ()
+    marks = [f"mark-9{number}-00" for number in range(len(clients))]
+    for tap in taps:
+        tap.mishaps |= {mark.encode(): Mishap("answers", (), 0) for mark in marks}
+        tap.gate.clear()
+    for client, mark in zip(clients, marks, strict=True):
+        await client.send(wire.QUERY + query("one row", 1, mark)[0].encode())
+    while taps and any(all(mark.encode() in tap.mishaps for tap in taps) for mark in marks):
+        await asyncio.sleep(0.001)  # the rig says it if this never ends
+    for tap in taps:
+        tap.gate.set()
+    for client, mark in zip(clients, marks, strict=True):
+        _judge(await client.answer(), mark, query("one row", 1, mark)[1], is_harmed=False)
 
 
 async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:

@@ -42,6 +42,9 @@ class Tap:
         self.most = 0
         """Largest number of connections that were in use at once."""
         self.moved_bytes = 0
+        self.gate = asyncio.Event()
+        """While it is not set, replies that have a mishap wait."""
+        self.gate.set()
 
     @property
     def open(self) -> list[Relay]:
@@ -60,6 +63,7 @@ class Tap:
         """End all connections, and forget them."""
         for relay in self.open:
             relay.end()
+        self.gate.set()
         await asyncio.gather(*self.tasks)
         self.relays, self.mishaps, self.most = [], {}, 0
 
@@ -135,6 +139,7 @@ class Relay(asyncio.Protocol):
                     self._held = _Held(tap.mishaps.pop(mark))
 
     async def _spoil(self, reply: bytes, mishap: Mishap) -> None:
+        await self._tap.gate.wait()
         at = len(reply) * mishap.percent // 100
         for piece in pieces(reply[:at], mishap.cuts):
             self._write(piece)

@@ -76,7 +76,9 @@ def outlines_of(case: Case) -> Outlines:
     return outline
 
 
-def counter(_subject: object) -> type[RuleBasedStateMachine]:
+def counter(subject: tuple[int, bool]) -> type[RuleBasedStateMachine]:
+    total, must_open = subject
+
     class Counter(RuleBasedStateMachine):
         count, is_open = 0, False
 
@@ -93,19 +95,24 @@ def counter(_subject: object) -> type[RuleBasedStateMachine]:
             self.count += number
 
         def teardown(self) -> None:
-            if self.count == 2 and (self.is_open or not _subject):
-                raise ValueError("two")
+            if self.count == total and (self.is_open or not must_open):
+                raise ValueError("reached")
 
     return Counter
 
 
 @pytest.mark.parametrize(
-    ("must_open", "rules", "left"),
-    [(False, (0, 0), ["c_some(number=2)"]), (True, (1, 0, 0), ["b_open()", "c_some(number=2)"])],
+    ("total", "must_open", "rules", "left"),
+    [
+        (2, False, (0, 0), ["c_some(number=2)"]),
+        (5, False, (0,) * 5, ["c_some(number=5)"]),
+        (2, True, (1, 0, 0), ["b_open()", "c_some(number=2)"]),
+    ],
 )
-def test_one_step_takes_the_place_of_several(must_open, rules, left) -> None:
+def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> None:
     """None of them can be left out."""
-    case = case_of(Machine(machine=f"{__name__}:counter", summary="counts"), must_open, "counter")
+    check = Machine(machine=f"{__name__}:counter", summary="counts")
+    case = case_of(check, (total, must_open), "counter")
 
     def shows(data: bytes) -> bool:
         try:
@@ -119,7 +126,7 @@ def test_one_step_takes_the_place_of_several(must_open, rules, left) -> None:
     data = cases.dumps((False, 0, *steps[:-1], True))
     assert shows(data)
     said: list[Any] = []
-    with pytest.raises(ValueError, match="two"):
+    with pytest.raises(ValueError, match="reached"):
         case.tell(
             reduce(Search(Calling(shows), data, order=cases.order), cases.passes()), said.append
         )

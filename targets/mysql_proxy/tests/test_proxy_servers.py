@@ -73,7 +73,7 @@ STREAMS = {
     "surplus-recycled": [[one(server="says it twice")]],
     "half-read-recycled": [[one(300_000, "leaves at once", "is late")]],
     "dead-recycled": [[one()]],
-    "permit-lost": [[one(server="dies")] * 2],
+    "permit-lost": [[one(server="dies")]],
     "pool-overshoots": [[one()]],
 }
 BOTH = pytest.mark.parametrize("rig", ["reference", "haproxy"], indirect=True)

@@ -34,9 +34,10 @@ Choices = tuple[Any, ...]
 Outlines = Callable[[bytes, bool], Outline]
 """Function from a stored test case, and whether spare steps are wanted, to its outline."""
 
-FEW_STEPS = 3
-"""Steps of a test case, at most, for which other steps are tried: each place costs hundreds of
-executions."""
+FEW_STEPS = 6
+"""Steps of a test case, at most, in place of which a single other one is tried."""
+VERY_FEW_STEPS = 3
+"""Steps, at most, where one is tried in place of each two, too: a place costs hundreds of tries."""
 COUNTS_UP_TO = 64
 """Choices of a test case in which any number may be the count of what follows it."""
 MAX_ITEM = 3
@@ -104,7 +105,8 @@ class Cases:
         told = self._outline(problem.current, spare=True)
         beginning, *steps = _parsed((told.beginning, *told.steps))
         spare = _parsed(told.spare)
-        kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in range(len(steps) - 1))]
+        places = range(len(steps) - 1 if len(steps) <= VERY_FEW_STEPS else 0)
+        kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in places)]
         ways = ((beginning, *before, one, *behind) for before, behind in kept for one in spare)
         problem.first((*[*itertools.chain(*way)][:-1], True) for way in ways)  # True: it stops
 
