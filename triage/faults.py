@@ -35,8 +35,9 @@ MINIMIZE_DRAWN_S = 60.0
 """Wall seconds of a round for a test case of Hypothesis, for which hundreds of steps are tried."""
 ROUNDS: Final = 3
 """Rounds at most; what is reached by then is shown."""
-FEW_TRIES: Final = 60
-"""Executions below which a round that ran out of time is not the last."""
+FEW_TRIES: Final = 600
+"""Executions below which a round that did not come to its end is not the last: it takes about as
+many to try other steps of a machine."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -131,9 +131,9 @@ def test_a_fault_is_planted_for_a_while_only() -> None:
 @pytest.mark.parametrize(
     ("rounds", "given", "left"),
     [
-        ([(b"a", 1, 500, False)], [b"abc"], b"a"),
+        ([(b"a", 1, 900, False)], [b"abc"], b"a"),
         ([(b"abc", 1, 5, True)], [b"abc"], b"abc"),
-        ([(b"abc", 0, 0, False), (b"a", 1, 500, False)], [b"abc", b"abc"], b"a"),
+        ([(b"abc", 0, 0, False), (b"a", 1, 900, False)], [b"abc", b"abc"], b"a"),
         (
             [(b"ab", 1, 9, False), (b"a", 1, 9, False), (b"a", 0, 0, False)],
             [b"abc", b"ab", b"a"],
