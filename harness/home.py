@@ -74,11 +74,16 @@ def open_home(root: pathlib.Path) -> Home:
         if not ignore.exists():
             write_atomic(ignore, b"*\n")
     except (OSError, ValueError, RuntimeError) as error:  # ValueError: NUL; RuntimeError: no ~user
-        raise FarmError(
-            f"home {root} cannot be written: {_reason(error)}; "
-            "choose another with --home DIR or FUZZ_HOME"
-        ) from error
+        raise unwritable(root, error) from error
     return home
+
+
+def unwritable(root: pathlib.Path, error: Exception) -> FarmError:
+    """The line that tells why the home at `root` cannot be written."""
+    return FarmError(
+        f"home {root} cannot be written: {_reason(error)}; "
+        "choose another with --home DIR or FUZZ_HOME"
+    )
 
 
 def find_home(root: pathlib.Path) -> Home:

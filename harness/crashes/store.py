@@ -165,6 +165,12 @@ def place(home: Home, crash: str) -> pathlib.Path:
     return home.crash(crash)
 
 
+def copy(home: Home, folder: pathlib.Path) -> None:
+    """Copy all crashes to a new `folder`; runs that record wait meanwhile."""
+    with _locked(home, shared=True):
+        shutil.copytree(home.crashes, folder)
+
+
 def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
     """All crashes by id; what cannot be read comes as a `Problem` and stays where it is.
 

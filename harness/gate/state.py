@@ -10,7 +10,8 @@ import shutil
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.home import Home, open_home, unwritable
 from fuzzfarm.targets.errors import FarmError
 
 FOLDER: Final = "gate"
@@ -28,17 +29,22 @@ def working_home(home: Home) -> Iterator[Home]:
     while another gate works on the same home.
     """
     root = home.root / FOLDER
-    own = open_home(root)
-    lock = os.open(root / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
     try:
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        root.mkdir(exist_ok=True)
+        lock = os.open(root / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+    except OSError as error:
+        raise unwritable(root, error) from error
+    try:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise FarmError(
+                f"another fuzz gate works on {home.root}: wait for its end, or give this one a "
+                "home of its own with --home DIR"
+            ) from None
+        own = open_home(root)  # only now: it makes folders that another gate may be removing
         _renew(home, own)
         yield own
-    except BlockingIOError:
-        raise FarmError(
-            f"another fuzz gate works on {home.root}: wait for its end, or give this one a home of "
-            "its own with --home DIR"
-        ) from None
     finally:
         os.close(lock)
 
@@ -51,6 +57,6 @@ def _renew(home: Home, own: Home) -> None:
         if not there.is_symlink():
             (home.root / name).mkdir(exist_ok=True)
             there.symlink_to(pathlib.Path("..", name))
-    shutil.copytree(home.crashes, own.crashes)
+    store.copy(home, own.crashes)
     for folder in (own.runs, own.set_aside):
         folder.mkdir()

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import hashlib
 import os
 import pathlib
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from fuzzfarm.harness.children.ledger import CLAIMED, IDLE, Ledger, lines_of
 from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.runs.locks import locked
 
 LONGEST_NAME = 80
 """Characters of a subject's name that name its ledger."""
@@ -95,16 +95,9 @@ class Claims:
             if lines > 2 * len(verdicts):
                 write_atomic(self.path(subject), lines_of(verdicts), durable=False)
 
-    @contextlib.contextmanager
-    def locked(self) -> Iterator[None]:
-        """Keep other runs from writing; where the file system has no locks, nobody is kept."""
-        fd = os.open(self._folder, os.O_RDONLY)
-        try:
-            with contextlib.suppress(OSError):
-                fcntl.flock(fd, fcntl.LOCK_EX)
-            yield
-        finally:
-            os.close(fd)
+    def locked(self) -> contextlib.AbstractContextManager[None]:
+        """The lock that keeps other runs from writing."""
+        return locked(self._folder)
 
     def _verdicts(self, path: pathlib.Path) -> Mapping[str, str]:
         ledger = self._ledger(path)

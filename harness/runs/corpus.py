@@ -7,6 +7,7 @@ that measures it (`harness/children/backlog.py`).
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import hashlib
 import itertools
@@ -93,8 +94,9 @@ class Corpus:
         for subject in subjects:
             self.claims.tidy(subject, self.folder)
         self._look()
-        left = ((path, "") for path in self.inbox.left())
-        return self._adopt(itertools.chain(left, self._waiting()), subjects, settled=first)
+        with contextlib.closing(self.inbox.left()) as files:
+            left = ((path, "") for path in files)
+            return self._adopt(itertools.chain(left, self._waiting()), subjects, settled=first)
 
     def adopt(self, subjects: Collection[str], *, settled: bool = False) -> Adopted:
         """Take in what came since the last call, from workers and by itself.

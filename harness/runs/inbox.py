@@ -10,7 +10,9 @@ import contextlib
 import fcntl
 import os
 import pathlib
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+
+from fuzzfarm.harness.runs.locks import locked
 
 
 class Inbox:
@@ -24,8 +26,12 @@ class Inbox:
 
     def open(self) -> None:
         """Make the run's folder, and hold it: the kernel lets go when this process ends."""
-        if self._lock < 0:
-            self._own.mkdir(parents=True, exist_ok=True)
+        if self._lock >= 0:
+            return
+        self._folder.mkdir(parents=True, exist_ok=True)
+        # Until it is held, the folder looks like that of a killed run: nobody may sweep meanwhile.
+        with locked(self._folder):
+            self._own.mkdir(exist_ok=True)
             self._lock = os.open(self._own, os.O_RDONLY)
             with contextlib.suppress(OSError):  # a file system without locks
                 fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -43,25 +49,15 @@ class Inbox:
             for path in _files(box):
                 yield path, subject
 
-    def left(self) -> Iterator[pathlib.Path]:
-        """Files of runs that were killed; their folders go once they are empty."""
-        for run in _folders(self._folder):
-            if run == self._own:
-                continue
-            fd = -1
-            try:
-                fd = os.open(run, os.O_RDONLY)
-                fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except (BlockingIOError, FileNotFoundError):  # that run goes on, or has just ended
-                pass
-            except OSError:  # a file system without locks: it may go on, and needs its folders
-                yield from _files_of(run)
-            else:
-                yield from _files_of(run)
-                _clear(run)
-            finally:
-                if fd >= 0:
-                    os.close(fd)
+    def left(self) -> Generator[pathlib.Path, None, None]:
+        """Files of runs that were killed; their folders go once they are empty.
+
+        Runs that begin wait until the generator is exhausted or closed.
+        """
+        with locked(self._folder):
+            for run in _folders(self._folder):
+                if run != self._own:
+                    yield from _left_by(run)
 
     def close(self) -> None:
         """Remove the folders of this run, whose workers have ended."""
@@ -69,6 +65,24 @@ class Inbox:
             _clear(self._own)
             os.close(self._lock)
             self._lock = -1
+
+
+def _left_by(run: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Files of another run, unless it holds its folder."""
+    fd = -1
+    try:
+        fd = os.open(run, os.O_RDONLY)
+        fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except (BlockingIOError, FileNotFoundError):  # that run goes on, or has just ended
+        pass
+    except OSError:  # a file system without locks: it may go on, and needs its folders
+        yield from _files_of(run)
+    else:
+        yield from _files_of(run)
+        _clear(run)
+    finally:
+        if fd >= 0:
+            os.close(fd)
 
 
 def _clear(run: pathlib.Path) -> None:
@@ -95,9 +109,10 @@ def _folders(folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 def _files(box: pathlib.Path) -> list[pathlib.Path]:
-    """What a worker found."""
-    with os.scandir(box) as entries:
+    """What a worker found; nothing once its run has removed the folder."""
+    with contextlib.suppress(FileNotFoundError), os.scandir(box) as entries:
         return [box / entry.name for entry in entries if not _is_copy(entry.name)]
+    return []
 
 
 def _is_copy(name: str) -> bool:
