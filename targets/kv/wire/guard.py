@@ -65,7 +65,7 @@ def keys_of(commands: Sequence[Sequence[bytes]]) -> set[bytes]:
 def is_own(data: bytes, heard: Heard) -> bool:
     """Whether the bytes suit a server that others use: no key but the farm's, however they are
     read, and no guessing of passwords."""
-    if heard.ragged or _LINE.search(data) or not _are_listed(heard.strays):
+    if heard.ragged or _LINE.search(data) or not _are_listed(heard.unframed):
         return False
     return all(key.startswith(PREFIX) for key in keys_of(heard.possible)) and not any(
         words[0].upper() == b"AUTH" for words in heard.possible

@@ -50,14 +50,14 @@ class Heard:
     """Whether a word is longer than its frame says: some servers take what fits, and run it."""
     borders: set[int] = dataclasses.field(default_factory=set)
     """Numbers of bytes behind which a frame ends."""
-    strays: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
+    unframed: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
     """Commands that a server might find in what is malformed and behind it. Redis takes a line that
     is no frame for a command, and goes on with the next frame."""
 
     @property
     def possible(self) -> list[tuple[bytes, ...]]:
         """All commands that a server might run."""
-        return self.commands + self.strays
+        return self.commands + self.unframed
 
 
 def read(data: bytes, known: bool = False) -> Heard:
@@ -65,7 +65,7 @@ def read(data: bytes, known: bool = False) -> Heard:
     heard = _frames(data, known)
     if heard.end == LOST:
         begins = _LAX_COUNT.finditer(data, max(heard.borders))
-        heard.strays = [words for begin in begins if (words := _lax_words(data, begin))]
+        heard.unframed = [words for begin in begins if (words := _lax_words(data, begin))]
     return heard
 
 
