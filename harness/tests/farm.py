@@ -17,6 +17,8 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from hypothesis import core
+
 from fuzzfarm.harness import early
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
@@ -132,7 +134,12 @@ class Farm:
     project: pathlib.Path
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
-        """`fuzz arguments…` (or a room's own command), running; its process group is its own."""
+        """`fuzz arguments…` (or a room's own command), running; its process group is its own.
+
+        A command that searches has pytest's `--hypothesis-seed`, unless the arguments name one.
+        """
+        if arguments[:1] in (("run",), ("faults",)):
+            arguments = (arguments[0], "--seed", str(core.global_force_seed), *arguments[1:])
         return subprocess.Popen(
             [sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
             cwd=self.project,

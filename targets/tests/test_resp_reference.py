@@ -33,7 +33,6 @@ from fuzzfarm.targets.resp.reference import MAX_ARRAY, MAX_BULK, MAX_DEPTH, Deco
 from fuzzfarm.targets.resp.scan import scan
 
 QUICK = settings(
-    derandomize=True,
     deadline=None,
     max_examples=150,
     database=None,

@@ -4,7 +4,7 @@ import random
 import re
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.targets import drawing, twists
@@ -27,7 +27,6 @@ def test_each_kind_comes(made, wanted):
     assert any(re.search(wanted.encode(), one) for one in made)
 
 
-@settings(derandomize=True, database=None)
 @given(st.binary(), st.from_regex(rb"[0-9k%( )\xff]*", fullmatch=True), st.integers(1, 60))
 def test_any_input_stays_within_its_limit(decisions, data, size):
     assert len(twists.twisted(drawing.FromBytes(decisions), data, size)) <= size

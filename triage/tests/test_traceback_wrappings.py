@@ -118,7 +118,7 @@ def test_any_wrapping_gives_the_name_of_the_plain_traceback(errors, folder, coun
     names = {bug: name(read(texts[bug, plain])) for bug in BUGS}
     assert len(set(names.values())) == len(BUGS)
 
-    @settings(max_examples=count, derandomize=True, database=None)
+    @settings(max_examples=count, database=None)
     @given(WRAPPINGS)
     def holds(wrapping) -> None:
         bug, layout, mark, record, end, encoding, pack = wrapping
