@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+import inspect
 import re
 import sys
 import types
@@ -109,8 +110,17 @@ def _of_code(code: types.CodeType) -> Iterator[object]:
             yield from _of_code(constant)
         elif isinstance(constant, (tuple, frozenset)):
             yield from (item for item in constant if isinstance(item, (str, bytes)))
-        elif index > 0 and isinstance(constant, (str, bytes)):
+        elif isinstance(constant, (str, bytes)) and (index > 0 or not _has_docstring(code)):
             yield constant
+
+
+def _has_docstring(code: types.CodeType) -> bool:
+    """Whether the first constant, if it is a text, is a docstring or the name of a class."""
+    if not code.co_flags & inspect.CO_OPTIMIZED:  # the body of a class
+        return True
+    if sys.version_info >= (3, 14):
+        return bool(code.co_flags & inspect.CO_HAS_DOCSTRING)
+    return not code.co_name.startswith("<")  # a comprehension keeps no place for one
 
 
 @functools.lru_cache(maxsize=1024)

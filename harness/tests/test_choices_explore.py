@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import itertools
+import operator
 import random
 import zlib
 
@@ -14,8 +15,10 @@ from fuzzfarm.harness.children.choices import explore
 from fuzzfarm.harness.children.choices.cases import of_test
 from fuzzfarm.harness.children.choices.explore import Explorer
 from fuzzfarm.harness.children.choices.feedback import Feedback
+from fuzzfarm.harness.children.choices.questions import OPERATORS
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
+EQUAL, GREATER = OPERATORS.index(operator.eq), OPERATORS.index(operator.gt)
 
 
 def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
@@ -33,14 +36,14 @@ def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
         def __del__(self) -> None:
             ended.append(1)
             if len(ended) < 5000:
-                compare(len(ended), 0, 2, next(places), False)
+                compare(len(ended), 0, EQUAL, next(places), False)
                 Last()
 
     @TERMS
     @given(st.integers())
     def leaves_garbage(number: int) -> None:
         for _ in range(20):
-            compare(number, 7, 2, next(places), False)
+            compare(number, 7, EQUAL, next(places), False)
         Last()
 
     def keep(error: BaseException, _data: object) -> None:
@@ -68,7 +71,7 @@ def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
     def takes_little(parts: list[bytes]) -> None:
         length = sum(10 + len(part) for part in parts)
         lengths.append(length)
-        compare(length, 3000, 4, 1, False)
+        compare(length, 3000, GREATER, 1, False)
 
     explorer = Explorer(of_test(takes_little), feedback, random.Random(1), lambda *_: None)
     while explorer.executions < 2000 and max(lengths, default=0) <= 3000:
@@ -86,7 +89,7 @@ def test_what_lies_behind_a_checksum_is_varied(monkeypatch) -> None:
         @TERMS
         @given(st.binary(min_size=8, max_size=8), st.integers(0, 2**32 - 1))
         def reads(body: bytes, total: int) -> None:
-            if compare(total, zlib.crc32(body), 2, 1, False):
+            if compare(total, zlib.crc32(body), EQUAL, 1, False):
                 feedback.trail.append(1)
                 behind.add(body)
 

@@ -23,6 +23,9 @@ def parse(data):
         raise ValueError("this is a message")
     return data in ("zip", "tar")
 
+def marks(lines):
+    return (line == "mark" for line in lines)
+
 class Reader:
     LIMIT = "max"
     def read(self, line):
@@ -46,7 +49,7 @@ def test_what_the_code_compares_with_is_found(monkeypatch: Any) -> None:
     """Constants of functions and methods, tables, and literals of patterns; no prose."""
     words = _words(monkeypatch)
     wanted = {b"SELECT", b"FROM", b"UNION", b"ALL", b"LIKE", b"magic", b"tail", b"end"}
-    assert wanted | {b"%PDF", b"zip", b"tar", b"max", b"deep", b"open"} <= words
+    assert wanted | {b"%PDF", b"zip", b"tar", b"max", b"deep", b"open", b"mark"} <= words
     assert not any(b"message" in word or b"docstring" in word for word in words)
 
 

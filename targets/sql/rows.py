@@ -7,6 +7,7 @@ import importlib.resources
 import random as randomness
 import re
 import sqlite3
+import weakref
 from typing import Final
 
 from fuzzfarm.targets import drawing
@@ -48,6 +49,7 @@ class Database:
 
     def __init__(self) -> None:
         self._connection = sqlite3.connect(":memory:")
+        weakref.finalize(self, self._connection.close)  # nothing tells a subject of its end
         for name, rows in TABLES.items():
             self._connection.execute(f"CREATE TABLE {name} (c1 INT, c2 INT)")
             self._connection.executemany(f"INSERT INTO {name} VALUES (?, ?)", rows)

@@ -53,7 +53,7 @@ CASES: Final = (
     Case("nested", "AssertionError", "the valve opened"),
     Case("header", "KeyError", "'a grid of more than two digits'"),
     Case("records", "IndexError", "list index out of range"),
-    Case("signed", "ZeroDivisionError", "integer division"),
+    Case("signed", "ZeroDivisionError", ""),  # its words differ among Pythons
     Case("formula", "KeyError", "'-'"),
     Case("script", "RuntimeError", "a jump into a loop that is over"),
     Case("door", "AssertionError", "it locked while it stood open"),

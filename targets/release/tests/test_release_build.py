@@ -117,6 +117,7 @@ def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> N
     text = PROJECT.replace('commands = ["prices"]', 'commands = ["no"]\nelsewhere = ["prices"]')
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     code = (
+        "import urllib.request; "  # it would look for a module of macOS
         "import os, runpy, sys; sys.platform = 'darwin'; "
         "[vars(os).pop(name, 0) for name in ('memfd_create', 'pidfd_open', 'sched_getaffinity')]; "
         "runpy.run_module('fuzzfarm.targets.release', run_name='__main__')"
