@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import struct
+
 
 class Malformed(Exception):
     """These bytes are no packet of the kind that must come here."""
@@ -18,10 +20,11 @@ class Cursor:
 
     def take(self, size: int) -> bytes:
         """Exactly so many bytes."""
-        if size > len(self.data) - self.at:
+        end = self.at + size
+        if end > len(self.data):
             raise Malformed("the payload ends early")
-        self.at += size
-        return self.data[self.at - size : self.at]
+        taken, self.at = self.data[self.at : end], end
+        return taken
 
     def number(self, size: int) -> int:
         """An unsigned number, little-endian."""
@@ -29,7 +32,10 @@ class Cursor:
 
     def counted(self) -> int:
         """A length-encoded number that is not NULL."""
-        first = self.take(1)[0]
+        if self.at >= len(self.data):
+            raise Malformed("the payload ends early")
+        first = self.data[self.at]
+        self.at += 1
         if first < 0xFB:
             return first
         width = {0xFC: 2, 0xFD: 3, 0xFE: 8}.get(first)
@@ -41,6 +47,10 @@ class Cursor:
         """A length-encoded string."""
         return self.take(self.counted())
 
+    def fields(self, layout: struct.Struct) -> tuple[int, ...]:
+        """Numbers of fixed widths, one behind the other."""
+        return layout.unpack(self.take(layout.size))
+
     def rest(self) -> bytes:
         """All that is left."""
         return self.take(len(self.data) - self.at)
@@ -51,5 +61,5 @@ class Cursor:
 
     def end(self) -> None:
         """Malformed if something is left."""
-        if not self.done():
+        if self.at != len(self.data):
             raise Malformed("bytes are left over")

@@ -11,11 +11,16 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import operator
+import struct
 import zlib
-from typing import Final
+from collections.abc import Iterable
+from typing import Any, Final
 
 OPTIONS_BYTES: Final = 4
 HEADER_BYTES: Final = 4
+HEADER: Final = struct.Struct("<I")
+"""Header of a packet as one number: 24 bits of length, then its fourth byte."""
 MAX_PAYLOAD: Final = 0xFFFFFF
 """A payload of this length or more goes on in the next packet."""
 COMMANDS: Final = ("query", "stream", "prepare", "fetch-some", "ping", "dictionary", "early", "raw")
@@ -48,6 +53,8 @@ GROWTH: Final = (
 """What the fourth byte of a packet means; values beyond the table mean nothing."""
 LARGE: Final = len(GROWTH) - 7
 """From here on a growth makes packets of 16 MiB."""
+_LARGE: Final = frozenset(range(LARGE, len(GROWTH)))
+_FOURTH: Final = operator.attrgetter("fourth")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -121,17 +128,24 @@ class Dialog:
     packets: tuple[Packet, ...]
     stream: bytes = b""
     """All bytes that the peer sends, for subjects to which packets mean nothing."""
+    scanned: dict[int, Any] = dataclasses.field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """First packet → what `scan.replies` has read from there on."""
 
     @classmethod
     def read(cls, data: bytes, *, prepares: bool = True) -> Dialog:
         """Any bytes are a dialog. A client that does not prepare statements queries instead."""
         options = _options(data[:OPTIONS_BYTES], prepares)
-        return cls(options, tuple(_one_large(_packets(data[OPTIONS_BYTES:]), may_be_large(data))))
+        packets = _packets(data)
+        if _has_large(packets):
+            _one_large(packets, may_be_large(data))
+        return cls(options, tuple(packets))
 
     @property
     def large(self) -> bool:
         """Whether a packet beyond 16 MiB is in it."""
-        return any(map(_is_large, self.packets))
+        return _has_large(self.packets)
 
 
 @functools.lru_cache(maxsize=4096)
@@ -147,18 +161,23 @@ def _options(data: bytes, prepares: bool) -> Options:
 
 def _packets(data: bytes) -> list[Packet]:
     found = []
-    at = 0
-    while at < len(data):
-        header = int.from_bytes(data[at : at + HEADER_BYTES], "little")
+    at, end = OPTIONS_BYTES, len(data)
+    padded = data + bytes(HEADER_BYTES)  # the last header may be cut short
+    while at < end:
+        (header,) = HEADER.unpack_from(padded, at)
         start, length = at + HEADER_BYTES, header & MAX_PAYLOAD
         at = start + length
         payload = data[start:at]
-        found.append(Packet(payload, header >> 24, length if len(payload) < length else -1))
+        found.append(Packet(payload, header >> 24, length if at > end and length else -1))
     return found
 
 
 def _is_large(packet: Packet) -> bool:
-    return LARGE <= packet.fourth < len(GROWTH)
+    return packet.fourth in _LARGE
+
+
+def _has_large(packets: Iterable[Packet]) -> bool:
+    return not _LARGE.isdisjoint(map(_FOURTH, packets))
 
 
 def may_be_large(data: bytes) -> bool:
@@ -179,14 +198,13 @@ def enlarged(data: bytes) -> bytes:
     return data
 
 
-def _one_large(packets: list[Packet], allowed: bool) -> list[Packet]:
-    """At most the first large packet is."""
+def _one_large(packets: list[Packet], allowed: bool) -> None:
+    """Take the growth from each large packet; the first one keeps it if that is `allowed`."""
     for index, packet in enumerate(packets):
         if _is_large(packet):
             if not allowed:
                 packets[index] = dataclasses.replace(packet, fourth=0)
             allowed = False
-    return packets
 
 
 def write(options: bytes, packets: list[tuple[bytes, int]]) -> bytes:

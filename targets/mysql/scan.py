@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import struct
 from typing import Final
 
 from fuzzfarm.targets.mysql.cursor import Cursor, Malformed
@@ -20,6 +21,12 @@ BINARY_CHARSET: Final = 63
 UNSIGNED: Final = 32
 MAX_COLUMNS: Final = 4096
 """MySQL's own limit of columns in a table or result."""
+USUAL_BYTES: Final = 128
+"""Size up to which a column definition is remembered: a mutation leaves most as they are."""
+_OF_COLUMN: Final = struct.Struct("<HIBHBH")
+"""Fixed part of a column: character set, length, type, flags, decimals, filler."""
+_OF_STATEMENT: Final = struct.Struct("<BIHHBH")
+"""A prepared statement: zero, its number, columns, parameters, filler, warnings."""
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
@@ -94,6 +101,10 @@ class Reply:
 
 def column(payload: bytes) -> Column:
     """A column definition, which must be of the one kind that exists since MySQL 4.1."""
+    return _usual_column(payload) if len(payload) <= USUAL_BYTES else _column(payload)
+
+
+def _column(payload: bytes) -> Column:
     cursor = Cursor(payload)
     if cursor.string() != b"def":
         raise Malformed("the catalog is not 'def'")
@@ -101,12 +112,14 @@ def column(payload: bytes) -> Column:
     name, source = cursor.string(), cursor.string()
     if cursor.counted() != 0x0C:
         raise Malformed("the fixed part is not 12 bytes")
-    charset, _, kind = cursor.number(2), cursor.number(4), cursor.number(1)
-    flags, decimals = cursor.number(2), cursor.number(1)
-    if cursor.take(2) != b"\0\0":
+    charset, _, kind, flags, decimals, filler = cursor.fields(_OF_COLUMN)
+    if filler:
         raise Malformed("the filler is not zero")
     cursor.end()
     return Column(name, kind, flags, charset, decimals, (database, table, original, source))
+
+
+_usual_column: Final = functools.lru_cache(maxsize=256)(_column)
 
 
 def ok(payload: bytes) -> Ok:
@@ -181,7 +194,7 @@ class _Scanner:
         if packet.claimed >= 0:
             raise Malformed("the last packet is cut short")
         self.at += 1
-        payload = grown(packet)
+        payload = grown(packet) if packet.fourth else packet.payload
         if not payload:
             raise Malformed("a packet is empty")
         return payload
@@ -238,10 +251,10 @@ class _Scanner:
         if payload[0] == 0xFF:
             return failed(payload)
         cursor = Cursor(payload)
-        if cursor.number(1) != 0:
+        first, number, columns, parameters, filler, _ = cursor.fields(_OF_STATEMENT)
+        if first:
             raise Malformed("neither a statement nor an error")
-        number, columns, parameters = cursor.number(4), cursor.number(2), cursor.number(2)
-        if cursor.number(1) != 0 or cursor.number(2) > 0xFFFF:
+        if filler:
             raise Malformed("the filler is not zero")
         cursor.end()
         for count in (parameters, columns):
@@ -297,9 +310,15 @@ def _binary_row(payload: bytes, columns: tuple[Column, ...]) -> tuple[bytes | No
     return tuple(row)
 
 
-@functools.lru_cache(maxsize=2)
 def replies(dialog: Dialog, start: int) -> tuple[Reply, ...]:
     """The replies from packet `start` on; at most the last one is not complete."""
+    known: tuple[Reply, ...] | None = dialog.scanned.get(start)
+    if known is None:
+        known = dialog.scanned[start] = _replies(dialog, start)
+    return known
+
+
+def _replies(dialog: Dialog, start: int) -> tuple[Reply, ...]:
     found: list[Reply] = []
     options = dialog.options
     scanner = _Scanner(dialog.packets, start)

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import functools
-import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.mysql import scan
-from fuzzfarm.targets.mysql.dialog import MAX_PAYLOAD, Dialog, Options, grown
+from fuzzfarm.targets.mysql.dialog import HEADER, MAX_PAYLOAD, Dialog, Options, grown
 
 QUIT: Final = 0x01
 QUERY: Final = 0x03
@@ -26,8 +25,6 @@ CHALLENGE: Final = b"abcdefgh", b"ijklmnopqrst"
 OK: Final = b"\0\0\0\x02\0\0\0"
 FAST: Final = b"\x01\x03"
 """caching_sha2_password: the password is right; OK follows by itself."""
-_HEADER: Final = struct.Struct("<I")
-"""Header of a packet as one number: 24 bits of length, then its sequence number."""
 LARGE_CHUNK: Final = 1 << 20
 """Bytes handed over at once in big replies, at least: byte by byte would take too long."""
 
@@ -98,14 +95,15 @@ class Server:
 
     def received(self, data: bytes) -> None:
         """Take what the client sends, packet by packet."""
-        self.sent += data
-        while self._taken + 4 <= len(self.sent):
-            (header,) = _HEADER.unpack_from(self.sent, self._taken)
+        sent = self.sent
+        sent += data
+        while (start := self._taken + 4) <= len(sent):
+            (header,) = HEADER.unpack_from(sent, start - 4)
             size = header & MAX_PAYLOAD
-            end = self._taken + 4 + size
-            if len(self.sent) < end:
+            end = start + size
+            if len(sent) < end:
                 return
-            payload = bytes(self.sent[self._taken + 4 : end])
+            payload = bytes(sent[start:end])
             self._taken = end
             self._sequence = (header >> 24) + 1
             if size < MAX_PAYLOAD:
@@ -175,38 +173,42 @@ class Server:
                 return
 
     def _next_reply(self) -> None:
-        if self._reply >= len(self.replies):
+        replies, packets = self.replies, self._dialog.packets
+        if self._reply >= len(replies):
             return
-        reply = self.replies[self._reply]
+        reply = replies[self._reply]
         self._reply += 1
         deprecated = bool(self._flags & DEPRECATE_EOF) and self._dialog.options.deprecate_eof
         for index in range(reply.start, reply.end):
-            packet = self._dialog.packets[index]
-            payload = grown(packet)
+            packet = packets[index]
+            payload = grown(packet) if packet.fourth else packet.payload
             if deprecated and index in reply.column_ends:
                 continue
             if deprecated and index in reply.row_ends:
                 payload = b"\xfe\0\0" + payload[3:5] + payload[1:3]
-            self._put(payload, claimed=packet.claimed)
+            self._put(payload, packet.claimed)
 
     def _put(self, payload: bytes, claimed: int = -1) -> None:
         """Send as many packets as the payload takes."""
-        at = 0
-        while True:
-            piece = payload[at : at + MAX_PAYLOAD]
-            length = claimed if claimed >= 0 else len(piece)
-            self._pending += _HEADER.pack(length | (self._sequence & 0xFF) << 24)
-            self._pending += piece
-            self._sequence += 1
-            at += MAX_PAYLOAD
-            if len(piece) < MAX_PAYLOAD:
-                return
+        pending, sequence = self._pending, self._sequence
+        for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
+            pending += HEADER.pack(
+                (len(piece) if claimed < 0 else claimed) | (sequence & 0xFF) << 24
+            )
+            pending += piece
+            sequence += 1
+        self._sequence = sequence
 
     def _raw(self) -> None:
         for packet in self._dialog.packets:
             length = packet.claimed if packet.claimed >= 0 else len(packet.payload)
             self._pending += length.to_bytes(3, "little") + bytes([packet.fourth])
             self._pending += packet.payload
+
+
+def _pieces(payload: bytes) -> Iterator[bytes]:
+    """Payloads of the packets that one payload takes; the last one may be empty."""
+    return (payload[at : at + MAX_PAYLOAD] for at in range(0, len(payload) + 1, MAX_PAYLOAD))
 
 
 def _start_packets(dialog: Dialog) -> int:
