@@ -14,10 +14,11 @@ loop: branches that were found together are mostly idle together, and an idle gr
 from __future__ import annotations
 
 import ctypes
+import dataclasses
 import functools
 import types
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
 """Count → the next one."""
@@ -25,6 +26,7 @@ KIND_BITS: Final = 4
 """Lowest bits of a feature, which say how often its branch was taken."""
 GROUP: Final = 30
 """Branches of a group, at most: Python builds a longer tuple item by item."""
+_ALL: Final = slice(None)
 
 
 class Branch:
@@ -47,7 +49,8 @@ class Branch:
         return _numbered, (self.number,)
 
 
-class _Group(NamedTuple):
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Group:
     """Reached branches with counters of libFuzzer that follow each other."""
 
     clear: Callable[[], None]
@@ -106,16 +109,18 @@ def clear() -> None:
     if _found:  # between executions, or by one that failed
         _take_in()
     for group in _groups:
-        group.clear()
+        wipe = group.clear  # Python 3.11 is slow to call what a slot holds
+        wipe()
 
 
 def write() -> None:
     """Tell libFuzzer what was counted since; its counters were 0 then."""
     if _found:
         _take_in()
-    for _, read, idle, counters, _, _ in _groups:
-        if (hits := read()) != idle:
-            counters[:] = bytearray(hits)
+    for group in _groups:
+        read = group.read  # Python 3.11 is slow to call what a slot holds
+        if (hits := read()) != group.idle:
+            group.counters[_ALL] = bytearray(hits)
 
 
 def reached() -> int:
