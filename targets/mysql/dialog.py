@@ -160,6 +160,7 @@ def _options(data: bytes, prepares: bool) -> Options:
 
 
 def _packets(data: bytes) -> list[Packet]:
+    """The records of an input, which begin behind its options."""
     found = []
     at, end = OPTIONS_BYTES, len(data)
     padded = data + bytes(HEADER_BYTES)  # the last header may be cut short

@@ -192,9 +192,8 @@ class Server:
         """Send as many packets as the payload takes."""
         pending, sequence = self._pending, self._sequence
         for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
-            pending += HEADER.pack(
-                (len(piece) if claimed < 0 else claimed) | (sequence & 0xFF) << 24
-            )
+            length = len(piece) if claimed < 0 else claimed
+            pending += HEADER.pack(length | (sequence & 0xFF) << 24)
             pending += piece
             sequence += 1
         self._sequence = sequence

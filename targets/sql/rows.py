@@ -48,8 +48,9 @@ class Database:
     """The tables, read only in effect: nothing but queries of the grammar is ever run."""
 
     def __init__(self) -> None:
-        self._connection = sqlite3.connect(":memory:")
-        weakref.finalize(self, self._connection.close)  # nothing tells a subject of its end
+        # Nothing tells a subject of its end, and any thread may collect it.
+        self._connection = sqlite3.connect(":memory:", check_same_thread=False)
+        weakref.finalize(self, self._connection.close)
         for name, rows in TABLES.items():
             self._connection.execute(f"CREATE TABLE {name} (c1 INT, c2 INT)")
             self._connection.executemany(f"INSERT INTO {name} VALUES (?, ?)", rows)
