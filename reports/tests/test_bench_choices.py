@@ -65,7 +65,7 @@ def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.
 @pytest.mark.parametrize("case", OWN, ids=lambda case: case.name)
 def test_the_example_of_our_own_code_fails(case: Case) -> None:
     """With the very error that counts as the bug."""
-    with pytest.raises(Exception, match=f"^{re.escape(case.message)}") as caught:
+    with pytest.raises(Exception, match=re.escape(case.message)) as caught:
         show(case)
     assert case.is_bug(caught.value)
 

@@ -55,10 +55,6 @@ class Cursor:
         """All that is left."""
         return self.take(len(self.data) - self.at)
 
-    def done(self) -> bool:
-        """Whether nothing is left."""
-        return self.at == len(self.data)
-
     def end(self) -> None:
         """Malformed if something is left."""
         if self.at != len(self.data):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import pathlib
+import sys
 from typing import Any, Final
 
 _HERE: Final = __name__.rpartition(".")[0]
@@ -49,11 +50,12 @@ class Case:
         return self.error in (ANY, type(error).__name__) and str(error).startswith(self.message)
 
 
+_BY_ZERO: Final = "integer division" if sys.version_info < (3, 14) else "division by zero"
 CASES: Final = (
     Case("nested", "AssertionError", "the valve opened"),
     Case("header", "KeyError", "'a grid of more than two digits'"),
     Case("records", "IndexError", "list index out of range"),
-    Case("signed", "ZeroDivisionError", ""),  # its words differ among Pythons
+    Case("signed", "ZeroDivisionError", _BY_ZERO),
     Case("formula", "KeyError", "'-'"),
     Case("script", "RuntimeError", "a jump into a loop that is over"),
     Case("door", "AssertionError", "it locked while it stood open"),
