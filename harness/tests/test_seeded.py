@@ -1,9 +1,24 @@
 """The tests draw the same examples each time; a user's run draws new ones."""
 
+import os
+import subprocess
+import sys
+
 from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.commands.run import _seed
+from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, places_of_code
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+
+NOTING = """
+from hypothesis import given, strategies as st
+
+@given(st.integers())
+def test_note(value):
+    with open("drawn", "a") as file:
+        print(value, file=file)
+"""
 
 
 def drawn():
@@ -19,6 +34,32 @@ def drawn():
 
 def test_a_property_test_draws_the_same_examples_again():
     assert drawn() == drawn()
+
+
+def drawn_by_pytest(folder, seed, **variables):
+    """The examples of a property test in a new project with our plugin; warnings are errors."""
+    folder.mkdir()
+    (folder / "pyproject.toml").write_text("[tool.pytest.ini_options]\nfilterwarnings = ['error']")
+    (folder / "test_noting.py").write_text(NOTING)
+    options = ["-p", "fuzzfarm.harness.tests.turns", f"--hypothesis-seed={seed}"]
+    plain = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT)}
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", *options],
+        cwd=folder,
+        env=plain | FEW_PLUGINS | places_of_code() | variables,
+        capture_output=True,
+        text=True,
+        timeout=LIMIT_S,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return (folder / "drawn").read_text()
+
+
+def test_the_seed_decides_the_examples_on_a_build_server_too(tmp_path):
+    at_home = drawn_by_pytest(tmp_path / "home", 1)
+    assert drawn_by_pytest(tmp_path / "server", 1, CI="true") == at_home
+    assert drawn_by_pytest(tmp_path / "other", 2, CI="true") != at_home
 
 
 def test_a_run_without_a_seed_has_a_new_one():

@@ -36,7 +36,14 @@ def pytest_xdist_auto_num_workers() -> int:
 
 def pytest_configure() -> None:
     """Before any test module is imported, and its settings are made."""
-    settings.register_profile("busy", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+    settings.register_profile(
+        "busy",
+        # Where CI is set, Hypothesis starts with a profile that refuses `--hypothesis-seed`.
+        parent=settings.get_profile("default"),
+        deadline=None,
+        print_blob=True,
+        suppress_health_check=[HealthCheck.too_slow],
+    )
     settings.load_profile("busy")
 
 
