@@ -6,8 +6,6 @@ from fuzzfarm.targets.mysql.reference import handshake, packets
 from fuzzfarm.targets.oracles import Violation
 
 _WIDTHS = {0xFC: 2, 0xFD: 3, 0xFE: 8}
-_HEAD_BYTES = 24
-"""Bytes of a tail that are read as an error: code, state, and the beginning of a text."""
 
 
 def require(data: bytes) -> None:
@@ -15,8 +13,7 @@ def require(data: bytes) -> None:
     for payload in (data, data[4:], data[8:]):
         _statement(payload)
         _integer(payload)
-        # To decode bytes that are no text is slow, and the tails end as the whole does.
-        _error_text(payload if payload is data else payload[:_HEAD_BYTES])
+        _error_text(payload)
         try:
             handshake.parse_greeting(payload)
         except packets.ProtocolError:
