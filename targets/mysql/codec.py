@@ -6,6 +6,7 @@ from fuzzfarm.targets.mysql.reference import handshake, packets
 from fuzzfarm.targets.oracles import Violation
 
 _WIDTHS = {0xFC: 2, 0xFD: 3, 0xFE: 8}
+_number = int.from_bytes  # Python binds a method of a class anew at each call
 
 
 def require(data: bytes) -> None:
@@ -21,7 +22,7 @@ def require(data: bytes) -> None:
 
 
 def _statement(payload: bytes) -> None:
-    expected = None if len(payload) < 5 else int.from_bytes(payload[1:5], "little")
+    expected = None if len(payload) < 5 else _number(payload[1:5], "little")
     if packets.parse_stmt_id(payload) != expected:
         raise Violation("packets: number of a statement", f"in {payload[:8]!r}")
 
@@ -32,7 +33,7 @@ def _integer(payload: bytes) -> None:
         expected = (payload[0] if payload[0] != 0xFB else 0, 1)
     elif payload and payload[0] != 0xFF and len(payload) > _WIDTHS[payload[0]]:
         width = _WIDTHS[payload[0]]
-        expected = int.from_bytes(payload[1 : 1 + width], "little"), 1 + width
+        expected = _number(payload[1 : 1 + width], "little"), 1 + width
     found = packets.read_integer(payload, 0)
     if found != expected:
         raise Violation("packets: length-encoded integer", f"in {payload[:10]!r}: {found}")

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import operator
 import struct
 import zlib
 from collections.abc import Iterable
@@ -54,7 +53,6 @@ GROWTH: Final = (
 LARGE: Final = len(GROWTH) - 7
 """From here on a growth makes packets of 16 MiB."""
 _LARGE: Final = frozenset(range(LARGE, len(GROWTH)))
-_FOURTH: Final = operator.attrgetter("fourth")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -178,7 +176,10 @@ def _is_large(packet: Packet) -> bool:
 
 
 def _has_large(packets: Iterable[Packet]) -> bool:
-    return not _LARGE.isdisjoint(map(_FOURTH, packets))
+    for packet in packets:  # noqa: SIM110 - asked twice for each input; `any` takes twice as long
+        if packet.fourth in _LARGE:
+            return True
+    return False
 
 
 def may_be_large(data: bytes) -> bool:

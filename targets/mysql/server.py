@@ -27,6 +27,8 @@ FAST: Final = b"\x01\x03"
 """caching_sha2_password: the password is right; OK follows by itself."""
 LARGE_CHUNK: Final = 1 << 20
 """Bytes handed over at once in big replies, at least: byte by byte would take too long."""
+_pack: Final = HEADER.pack  # Python binds the method of an imported name anew at each call
+_unpack_from: Final = HEADER.unpack_from
 
 
 def greeting(options: Options) -> bytes:
@@ -98,7 +100,7 @@ class Server:
         sent = self.sent
         sent += data
         while (start := self._taken + 4) <= len(sent):
-            (header,) = HEADER.unpack_from(sent, start - 4)
+            (header,) = _unpack_from(sent, start - 4)
             size = header & MAX_PAYLOAD
             end = start + size
             if len(sent) < end:
@@ -193,7 +195,7 @@ class Server:
         pending, sequence = self._pending, self._sequence
         for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
             length = len(piece) if claimed < 0 else claimed
-            pending += HEADER.pack(length | (sequence & 0xFF) << 24)
+            pending += _pack(length | (sequence & 0xFF) << 24)
             pending += piece
             sequence += 1
         self._sequence = sequence

@@ -36,3 +36,10 @@ def hashed(algorithm: str, password: bytes) -> tuple[bytes, bytes]:
     """The digest of a password, and the digest of that."""
     once = hashlib.new(algorithm, password).digest()
     return once, hashlib.new(algorithm, once).digest()
+
+
+@functools.lru_cache(maxsize=16)
+def masked(algorithm: str, digest: bytes, salted: bytes) -> bytes:
+    """The exclusive or of a digest and that of `salted`. Most dialogs have the same challenge."""
+    mask = hashlib.new(algorithm, salted).digest()
+    return (int.from_bytes(digest) ^ int.from_bytes(mask)).to_bytes(len(digest))

@@ -19,6 +19,10 @@ T = TypeVar("T")
 PING: Final = b"\x0e"
 QUERY: Final = b"\x03"
 PREPARE: Final = b"\x16"
+MAX_PACKET: Final = 1 << 24
+"""Bytes of the longest command that the client says it sends."""
+UTF8MB4: Final = 45
+"""Number of the client's character set."""
 RULES: Final = meaning.Rules()
 
 
@@ -79,15 +83,15 @@ def _connect(connection: _Connection, options: Options) -> None:
     wanted = handshake.WANTED
     if who.database:
         wanted |= handshake.CONNECT_WITH_DB
-    response = handshake.Response(
-        capabilities=wanted & greeting.capabilities,
-        max_packet=1 << 24,
-        charset=45,
-        user=who.name.encode(),
-        proof=handshake.proof(greeting.plugin, PASSWORD.encode(), greeting.challenge),
-        database=who.database.encode(),
-        plugin=greeting.plugin,
-        attributes=((b"program_name", who.program.encode()),),
+    response = handshake.Response(  # by position: with keywords it takes twice as long
+        wanted & greeting.capabilities,
+        MAX_PACKET,
+        UTF8MB4,
+        who.name.encode(),
+        handshake.proof(greeting.plugin, PASSWORD.encode(), greeting.challenge),
+        who.database.encode(),
+        greeting.plugin,
+        ((b"program_name", who.program.encode()),),
     )
     connection.write(handshake.write_response(response), command=False)
     while True:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-import hashlib
+import struct
 from typing import Final
 
 from fuzzfarm.targets import faults
@@ -14,7 +14,7 @@ from fuzzfarm.targets.mysql.reference.packets import (
     write_integer,
     write_string,
 )
-from fuzzfarm.targets.mysql.user import hashed
+from fuzzfarm.targets.mysql.user import hashed, masked
 
 CONNECT_WITH_DB: Final = 0x8
 PROTOCOL_41: Final = 0x200
@@ -39,6 +39,8 @@ WANTED: Final = (
     | LENENC_AUTH
 )
 """An allow-list, met with what the server offers: no encryption, no compression, EOF as ever."""
+_OF_RESPONSE: Final = struct.Struct("<IIB23x")
+"""Fixed part of a response: capabilities, longest packet, character set, filler."""
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
@@ -101,22 +103,18 @@ def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
     challenge = challenge[:20]
     if plugin == b"mysql_native_password":
         once, twice = hashed("sha1", password)
-        mask = hashlib.sha1(challenge + twice).digest()
-    elif plugin == b"caching_sha2_password":
+        return masked("sha1", once, challenge + twice)
+    if plugin == b"caching_sha2_password":
         once, twice = hashed("sha256", password)
-        mask = hashlib.sha256(twice + challenge).digest()
-    else:
-        raise ProtocolError("no such way to prove a password")
-    return (int.from_bytes(once) ^ int.from_bytes(mask)).to_bytes(len(once))
+        return masked("sha256", once, twice + challenge)
+    raise ProtocolError("no such way to prove a password")
 
 
 def write_response(response: Response) -> bytes:
     """The payload of a response; the capabilities say which parts it has."""
     flags = response.capabilities
     parts = [
-        flags.to_bytes(4, "little"),
-        response.max_packet.to_bytes(4, "little"),
-        bytes([response.charset]) + bytes(23),
+        _OF_RESPONSE.pack(flags, response.max_packet, response.charset),
         response.user + b"\0",
         write_string(response.proof),
     ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import struct
 from typing import Final
 
 from fuzzfarm.targets import faults
@@ -10,6 +11,8 @@ from fuzzfarm.targets import faults
 HEADER_BYTES: Final = 4
 MAX_PAYLOAD: Final = 0xFFFFFF
 NULL: Final = 0xFB
+_FOUR_BYTES: Final = struct.Struct("<I")
+"""Unsigned number of four bytes; as a header, 24 bits of length and then the sequence number."""
 
 
 class ProtocolError(Exception):
@@ -42,19 +45,27 @@ class PacketReader:
         """Take `chunk`; the packets that it completes."""
         if self._tears and not self._buffer and 0 < len(chunk) < HEADER_BYTES:
             return []
-        self._buffer += chunk
+        data: bytes | bytearray = chunk  # most chunks begin with a packet: they are not copied
+        if self._buffer:
+            self._buffer += chunk
+            data = self._buffer
         found: list[Packet] = []
         at = 0
-        while True:
-            packet, used = read_packet(self._buffer, at)
+        while at < len(data):
+            packet, used = read_packet(data, at)
             if packet is None:
                 break
             at += used
-            self._parts.append(packet.payload)
-            if used - HEADER_BYTES < MAX_PAYLOAD or not self._continues:
-                found.append(Packet(packet.sequence, b"".join(self._parts)))
-                self._parts = []
-        del self._buffer[:at]
+            if used - HEADER_BYTES == MAX_PAYLOAD and self._continues:
+                self._parts.append(packet.payload)
+                continue
+            if self._parts:
+                packet.payload, self._parts = b"".join((*self._parts, packet.payload)), []
+            found.append(packet)
+        if data is chunk:
+            self._buffer += chunk[at:]
+        else:
+            del self._buffer[:at]
         if self._reserves and len(self._buffer) >= HEADER_BYTES:
             self._forgets = bytearray(int.from_bytes(self._buffer[:3], "little"))
         return found
@@ -66,13 +77,14 @@ def read_packet(data: bytes | bytearray, at: int = 0) -> tuple[Packet | None, in
     >>> read_packet(b"\\x01\\x00\\x00\\x05x rest")
     (Packet(sequence=5, payload=b'x'), 5)
     """
-    if len(data) - at < HEADER_BYTES:
+    start = at + HEADER_BYTES
+    if len(data) < start:
         return None, 0
-    size = int.from_bytes(data[at : at + 3], "little")
-    end = at + HEADER_BYTES + size
+    (header,) = _FOUR_BYTES.unpack_from(data, at)
+    end = start + (header & MAX_PAYLOAD)
     if len(data) < end:
         return None, 0
-    return Packet(data[at + 3], bytes(data[at + HEADER_BYTES : end])), HEADER_BYTES + size
+    return Packet(header >> 24, bytes(data[start:end])), end - at
 
 
 def write_packets(payload: bytes, sequence: int) -> tuple[bytes, int]:
@@ -82,7 +94,7 @@ def write_packets(payload: bytes, sequence: int) -> tuple[bytes, int]:
     while True:
         piece = payload[at : at + MAX_PAYLOAD]
         number = sequence if faults.on("sequence-255") else sequence & 0xFF
-        parts += (len(piece).to_bytes(3, "little"), bytes([number]), piece)
+        parts += (_FOUR_BYTES.pack(len(piece) | number << 24), piece)
         sequence += 1
         at += MAX_PAYLOAD
         if len(piece) < MAX_PAYLOAD:
@@ -119,7 +131,7 @@ def write_integer(number: int) -> bytes:
     if not 0 <= number < 1 << 64:
         raise ValueError(f"{number} has no length-encoding")
     if number < NULL or (number == NULL and faults.on("length-251")):
-        return bytes([number])
+        return number.to_bytes()
     for first, width in ((0xFC, 2), (0xFD, 3)):
         if number < 1 << (8 * width):
             return bytes([first]) + number.to_bytes(width, "little")
@@ -152,7 +164,8 @@ def parse_stmt_id(payload: bytes) -> int | None:
         return None
     if faults.on("short-statement"):
         return payload[1] | payload[2] << 8 | payload[3] << 16 | payload[4] << 24
-    return int.from_bytes(payload[1:5], "little")
+    number: int = _FOUR_BYTES.unpack_from(payload, 1)[0]
+    return number
 
 
 def error_text(payload: bytes) -> str:
