@@ -67,7 +67,10 @@ class Server:
         self._sizes = sizes
         self._turn = 0
         self._taken = 0
+        self._said: list[bytes] = []
+        """Headers and payloads that the client has not asked for yet."""
         self._pending = bytearray()
+        """What is left of those that it is given piece by piece."""
         self._playing = False
         self._own = 0
         """Packets of the own start that were sent."""
@@ -113,18 +116,17 @@ class Server:
 
     def wanted(self) -> bytes:
         """The next piece of what was said; nothing when there is none."""
+        said, self._said = self._said, []
+        if not self._sizes:
+            return b"".join(said)
+        for part in said:
+            self._pending += part
         if not self._pending:
             return b""
-        size = len(self._pending)
-        if self._sizes:
-            size = self._sizes[self._turn % len(self._sizes)]
-            self._turn += 1
-            if len(self._pending) > LARGE_CHUNK:
-                size = max(size, LARGE_CHUNK)
-        if size >= len(self._pending):
-            piece = bytes(self._pending)
-            self._pending.clear()
-            return piece
+        size = self._sizes[self._turn % len(self._sizes)]
+        self._turn += 1
+        if len(self._pending) > LARGE_CHUNK:
+            size = max(size, LARGE_CHUNK)
         with memoryview(self._pending) as pending:  # which may be 16 MiB: copied once
             piece = bytes(pending[:size])
         del self._pending[:size]
@@ -168,7 +170,7 @@ class Server:
             packet = self._dialog.packets[self._own]
             payload = grown(packet)
             self._own += 1
-            self._put(payload, claimed=packet.claimed)
+            self._put(payload, packet.claimed)
             if self._own > 1 and payload[:1] == b"\0":
                 self._authenticated = True
             if payload != FAST:
@@ -192,19 +194,18 @@ class Server:
 
     def _put(self, payload: bytes, claimed: int = -1) -> None:
         """Send as many packets as the payload takes."""
-        pending, sequence = self._pending, self._sequence
+        said, sequence = self._said, self._sequence
         for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
             length = len(piece) if claimed < 0 else claimed
-            pending += _pack(length | (sequence & 0xFF) << 24)
-            pending += piece
+            said.append(_pack(length | (sequence & 0xFF) << 24))
+            said.append(piece)
             sequence += 1
         self._sequence = sequence
 
     def _raw(self) -> None:
         for packet in self._dialog.packets:
             length = packet.claimed if packet.claimed >= 0 else len(packet.payload)
-            self._pending += length.to_bytes(3, "little") + bytes([packet.fourth])
-            self._pending += packet.payload
+            self._said += (_pack(length | packet.fourth << 24), packet.payload)
 
 
 def _pieces(payload: bytes) -> Iterator[bytes]:
