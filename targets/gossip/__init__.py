@@ -33,7 +33,7 @@ TARGET = Target(
         ),
         "zeroconf": Subject(
             adapter=f"{ME}.packets:zeroconf",
-            summary="python-zeroconf, which finds services by mDNS",
+            summary="python-zeroconf, which finds services by mDNS: in Python, and compiled",
             package="zeroconf",
             instrument=("zeroconf",),
             requires=("zeroconf>=0.38",),
@@ -68,7 +68,9 @@ TARGET = Target(
         "packets": Fuzz(
             check=f"{ME}.packets:check",
             summary="any datagram of a discovery service can be read, or is passed over",
+            grammar=f"{ME}.dns:GRAMMAR",
             seeds="packets",
+            max_size_bytes=8972,  # 9,000 with the headers of IP and UDP: the most that mDNS allows
             subjects=("zeroconf",),
         ),
         "stress": Suite(

@@ -42,6 +42,17 @@ def test_a_payload_of_16_mib_is_continued(size: int) -> None:
     assert len(packet.payload) == size
 
 
+@pytest.mark.parametrize("cut", [2, 9, MAX_PAYLOAD + 4, MAX_PAYLOAD + 6, MAX_PAYLOAD + 11])
+def test_a_continued_payload_comes_back_from_two_chunks(cut: int) -> None:
+    """It has the number of its last part, and leaves nothing of itself to the next packet."""
+    payload = b"a" * MAX_PAYLOAD + b"end"
+    stream = packets.write_packets(payload, 7)[0] + packets.write_packets(b"next", 9)[0]
+    reader = PacketReader()
+    found = reader.feed(stream[:cut]) + reader.feed(stream[cut:])
+    assert [(one.sequence, one.payload == payload) for one in found] == [(8, True), (9, False)]
+    assert found[1].payload == b"next"
+
+
 def test_a_claimed_length_takes_no_memory() -> None:
     """A header alone makes the reader keep its four bytes."""
     reader = PacketReader()

@@ -1,0 +1,115 @@
+"""Packets of multicast DNS (RFC 1035, 6762), whose names point to earlier ones.
+
+A pointer is a place in the packet, so neither changed bytes nor a repeated part make a long chain
+of them: it is made on purpose.
+"""
+
+from __future__ import annotations
+
+import struct
+from typing import Final
+
+from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.grammar import Grammar
+
+POINTER: Final = 0xC000
+"""Bits of two bytes that make the other 14 a place."""
+A, CNAME, PTR, HINFO, TXT, AAAA, SRV, NSEC, ANY = 1, 5, 12, 13, 16, 28, 33, 47, 255
+_TYPES: Final = (A, PTR, SRV, TXT, AAAA, CNAME, HINFO, NSEC, ANY)
+_CLASSES: Final = (1, 0x8001, 255)
+_LABELS: Final = (b"local", b"_tcp", b"_http", b"web", "B\u00fcro".encode(), b"a.b")
+_LONGEST_LABEL: Final = b"x" * 63
+_HEADER: Final = struct.Struct(">6H")
+"""Number of the message, flags, and the counts of questions and of three kinds of records."""
+_RECORD: Final = struct.Struct(">HHIH")
+"""What follows the name of a record: type, class, seconds to live, bytes of its data."""
+
+
+class _Writer:
+    """One packet while it is made."""
+
+    def __init__(self, draw: Draw) -> None:
+        self.packet = bytearray(_HEADER.size)
+        self._draw = draw
+        self._names: list[int] = []
+        """Places at which a name, or the rest of one, begins."""
+
+    def question(self) -> None:
+        """Append a question."""
+        self._name()
+        self.packet += struct.pack(">HH", self._draw.choice(_TYPES), self._draw.choice(_CLASSES))
+
+    def record(self) -> None:
+        """Append a record, whose length is mostly that of its data."""
+        draw = self._draw
+        self._name()
+        kind, head = draw.choice(_TYPES), len(self.packet)
+        self.packet += bytes(_RECORD.size)
+        self._data(kind)
+        size = len(self.packet) - head - _RECORD.size
+        if draw.chance(0.03):
+            size = draw.choice((0, size // 2, size + 1, 0xFFFF))
+        life_s = draw.choice((120, 0, 4500, 0xFFFFFFFF))
+        _RECORD.pack_into(self.packet, head, kind, draw.choice(_CLASSES), life_s, size)
+
+    def _data(self, kind: int) -> None:
+        draw = self._draw
+        if kind in (A, AAAA):
+            size = 4 if kind == A else 16
+            self.packet += draw.binary(size, size)
+        elif kind in (TXT, HINFO):
+            for _ in range(2 if kind == HINFO else draw.integer(0, 3)):
+                self._counted(draw.choice((b"path=/", b"flag", b"", b"=", b"\xff")))
+        elif kind == ANY:  # no record has this type: readers pass over its data
+            self._chain()
+        else:
+            self.packet += draw.binary(6, 6) if kind == SRV else b""
+            self._name()
+            for window in range(draw.integer(0, 2) if kind == NSEC else 0):
+                self.packet.append(window)
+                self._counted(draw.binary(1, 32))
+
+    def _name(self) -> None:
+        draw, earlier = self._draw, len(self._names)
+        for _ in range(1 << draw.integer(3, 8) if draw.chance(0.02) else draw.integer(0, 3)):
+            self._names.append(len(self.packet))
+            self._counted(draw.binary(1, 4) if draw.chance(0.1) else draw.choice(_LABELS))
+        if draw.chance(0.03):
+            self._counted(_LONGEST_LABEL)
+        if draw.chance(0.03):  # to the header, to itself, ahead, or beyond the end
+            self._pointer(draw.choice((0, len(self.packet), len(self.packet) + 2, ~POINTER)))
+        elif earlier and draw.chance(0.6):
+            self._pointer(self._names[draw.integer(0, earlier - 1)])
+        else:
+            self.packet.append(0)
+
+    def _chain(self) -> None:
+        """Append up to 4,096 pointers, each to the one before; later names end at the last one."""
+        place = len(self.packet)
+        self.packet.append(0)
+        for _ in range(1 << self._draw.integer(0, 12)):
+            before, place = place, len(self.packet)
+            self._pointer(before)
+        self._names = [place]
+
+    def _pointer(self, place: int) -> None:
+        self.packet += ((POINTER | place) & 0xFFFF).to_bytes(2)
+
+    def _counted(self, text: bytes) -> None:
+        self.packet += len(text).to_bytes() + text
+
+
+def build(draw: Draw) -> bytes:
+    """A query or a response, mostly valid."""
+    writer = _Writer(draw)
+    questions, *records = (draw.integer(0, most) for most in (2, 3, 1, 2))
+    for _ in range(questions):
+        writer.question()
+    for _ in range(sum(records)):
+        writer.record()
+    flags = draw.choice((0x8400, 0, 0x0200))
+    _HEADER.pack_into(writer.packet, 0, 0, flags, questions, *records)
+    return bytes(writer.packet)
+
+
+GRAMMAR: Final = Grammar(build, fresh=0.5)

@@ -1,0 +1,59 @@
+"""Packets of mDNS are mostly valid, some have long chains, and each build of a reader gets them."""
+
+from __future__ import annotations
+
+import random
+import sys
+
+import pytest
+
+from fuzzfarm.targets import drawing
+from fuzzfarm.targets.gossip import dns, packets
+
+zeroconf = pytest.importorskip("zeroconf")
+
+
+@pytest.fixture(scope="module")
+def made() -> list[bytes]:
+    """A thousand packets that fit into a datagram."""
+    draw = drawing.from_random(random.Random(1))
+    return [dns.build(draw)[:8972] for _ in range(1000)]
+
+
+def test_most_packets_are_read_whole(made) -> None:
+    """By a real reader, which finds each kind of record that it knows."""
+    read = [zeroconf.DNSIncoming(data) for data in made]
+    kinds = {record.type for packet in read for record in packet.answers()}
+    assert kinds == {dns.A, dns.AAAA, dns.CNAME, dns.PTR, dns.SRV, dns.TXT, dns.HINFO, dns.NSEC}
+    assert sum(packet.valid for packet in read) > 800
+
+
+def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
+    """Each pointer of such a chain leads backwards, as strict readers demand."""
+
+    def links(data: bytes) -> int:
+        depth: dict[int, int] = {}
+        for at in range(len(data) - 1):
+            to = int.from_bytes(data[at : at + 2]) - dns.POINTER
+            if 0 <= to < at:
+                depth[at] = depth.get(to, 0) + 1
+        return max(depth.values(), default=0)
+
+    assert sum(links(data) > 1000 for data in made) > 20
+
+
+def test_sources_and_compiled_code_both_read_a_packet(made) -> None:
+    """The sources are what stays imported, so that they are what is instrumented."""
+    sources, compiled = packets.builds("zeroconf")
+    assert sys.modules["zeroconf._protocol.incoming"].__file__.endswith(".py")
+    assert isinstance(sources.DNSIncoming.answers, type(lambda: None))
+    assert not isinstance(compiled.DNSIncoming.answers, type(lambda: None))
+    results = [packets.zeroconf()(data) for data in made[:50]]
+    assert all(len(one[1]) == len(other[1]) for one, other in results)
+    assert any(one[1] for one, _ in results)
+
+
+def test_a_package_without_compiled_parts_is_imported_once() -> None:
+    import sqlparse
+
+    assert packets.builds("sqlparse") == (sqlparse,)
