@@ -13,16 +13,16 @@ from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.grammar import Grammar
 
 POINTER: Final = 0xC000
-"""Bits of two bytes that make the other 14 a place."""
+"""Mask of the two high bits that mark a pointer; its other 14 bits are an offset in bytes."""
 A, CNAME, PTR, HINFO, TXT, AAAA, SRV, NSEC, ANY = 1, 5, 12, 13, 16, 28, 33, 47, 255
 _TYPES: Final = (A, PTR, SRV, TXT, AAAA, CNAME, HINFO, NSEC, ANY)
 _CLASSES: Final = (1, 0x8001, 255)
 _LABELS: Final = (b"local", b"_tcp", b"_http", b"web", "B\u00fcro".encode(), b"a.b")
 _LONGEST_LABEL: Final = b"x" * 63
 _HEADER: Final = struct.Struct(">6H")
-"""Number of the message, flags, and the counts of questions and of three kinds of records."""
+"""Layout of the header: id, flags, and the counts of questions and of three kinds of records."""
 _RECORD: Final = struct.Struct(">HHIH")
-"""What follows the name of a record: type, class, seconds to live, bytes of its data."""
+"""Layout of a record behind its name: type, class, seconds to live, size of its data in bytes."""
 
 
 class _Writer:
@@ -32,7 +32,7 @@ class _Writer:
         self.packet = bytearray(_HEADER.size)
         self._draw = draw
         self._names: list[int] = []
-        """Places at which a name, or the rest of one, begins."""
+        """Offsets in bytes at which a name, or the rest of one, begins."""
 
     def question(self) -> None:
         """Append a question."""

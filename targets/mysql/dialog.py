@@ -176,7 +176,8 @@ def _is_large(packet: Packet) -> bool:
 
 
 def _has_large(packets: Iterable[Packet]) -> bool:
-    for packet in packets:  # noqa: SIM110 - asked twice for each input; `any` takes twice as long
+    # This runs twice for each input, and `any` with a generator takes twice as long as a loop.
+    for packet in packets:  # noqa: SIM110 - the loop is quicker than `any`
         if packet.fourth in _LARGE:
             return True
     return False

@@ -68,9 +68,9 @@ class Server:
         self._turn = 0
         self._taken = 0
         self._said: list[bytes] = []
-        """Headers and payloads that the client has not asked for yet."""
+        """Headers and payloads (bytes) that were written since the client last read."""
         self._pending = bytearray()
-        """What is left of those that it is given piece by piece."""
+        """Bytes that wait for the client when it gets replies in pieces of given sizes."""
         self._playing = False
         self._own = 0
         """Packets of the own start that were sent."""

@@ -40,6 +40,6 @@ def hashed(algorithm: str, password: bytes) -> tuple[bytes, bytes]:
 
 @functools.lru_cache(maxsize=16)
 def masked(algorithm: str, digest: bytes, salted: bytes) -> bytes:
-    """The exclusive or of a digest and that of `salted`. Most dialogs have the same challenge."""
+    """Bytes of `digest` XOR the hash of `salted`; cached, as most dialogs have one challenge."""
     mask = hashlib.new(algorithm, salted).digest()
     return (int.from_bytes(digest) ^ int.from_bytes(mask)).to_bytes(len(digest))

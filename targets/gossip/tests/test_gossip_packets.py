@@ -39,7 +39,10 @@ def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
                 depth[at] = depth.get(to, 0) + 1
         return max(depth.values(), default=0)
 
-    assert sum(links(data) > 1000 for data in made) > 20
+    longest = [links(data) for data in made]
+    assert sum(length > 1000 for length in longest) > 20
+    # A chain's length is a power of two: one link more is a name that ends in it.
+    assert sum(length in (1025, 2049, 4097) for length in longest) > 10
 
 
 def test_sources_and_compiled_code_both_read_a_packet(made) -> None:

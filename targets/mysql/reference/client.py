@@ -20,7 +20,7 @@ PING: Final = b"\x0e"
 QUERY: Final = b"\x03"
 PREPARE: Final = b"\x16"
 MAX_PACKET: Final = 1 << 24
-"""Bytes of the longest command that the client says it sends."""
+"""Size in bytes of the longest command, as the client announces it at login."""
 UTF8MB4: Final = 45
 """Number of the client's character set."""
 RULES: Final = meaning.Rules()
