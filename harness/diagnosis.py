@@ -10,7 +10,11 @@ import shutil
 import subprocess
 import sys
 
+from fuzzfarm.harness.early import variables
+from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.targets import requirements
+from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.registry import Registry
 
 GIB = 1024**3
@@ -37,6 +41,7 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         _python(),
         _engine(),
         _uv(),
+        *of_sandbox(),
         *_machine(),
         *of_home(home),
         *of_subjects(registry),
@@ -84,6 +89,46 @@ def of_home(home: pathlib.Path) -> list[Finding]:
     ]
 
 
+def of_sandbox() -> list[Finding]:
+    """Report which protections of the sandbox are active on this machine."""
+    try:
+        mode = permissions.mode()
+        permissions.project()
+    except FarmError as error:
+        return [Finding("sandbox", "broken", str(error), required=True)]
+    unset = f"unset {permissions.VARIABLE}"
+    if mode == permissions.OFF:
+        return [Finding("sandbox", "missing", "turned off", unset)]
+    abi = landlock.abi() if mode == permissions.ON else 0
+    if abi < landlock.MINIMUM_ABI:
+        detail = "Python-level guard only, so native code and subprocesses are not confined"
+        update = "use Linux 5.19 or later with Landlock enabled"
+        return [Finding("sandbox", "ok", detail, update if mode == permissions.ON else unset)]
+    network = "seccomp filter and Python-level guard"
+    if not _succeeds("from fuzzfarm.harness.sandbox import seccomp; seccomp.new_listener()"):
+        network = "Python-level guard only, because seccomp notifications are not available"
+    return [
+        Finding("sandbox files", "ok", f"Landlock (ABI {abi}) and Python-level guard"),
+        Finding("sandbox network", "ok", network),
+    ]
+
+
+def _succeeds(program: str) -> bool:
+    """Return whether a Python program that changes its process for good runs without an error."""
+    try:
+        done = subprocess.run(
+            [sys.executable, "-P", "-c", program],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env=variables(sys.executable),
+            timeout=IMPORT_TIMEOUT_S,
+            check=False,
+        )
+    except subprocess.TimeoutExpired:
+        return False
+    return done.returncode == 0
+
+
 def _python() -> Finding:
     ours = platform.python_implementation() == "CPython" and sys.platform == "linux"
     detail = f"{platform.python_implementation()} {platform.python_version()} on "
@@ -118,7 +163,6 @@ def _engine() -> Finding:
 
 
 def _uv() -> Finding:
-    from fuzzfarm.targets.errors import MissingError
     from fuzzfarm.targets.uv_program import find_uv
 
     try:

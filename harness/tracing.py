@@ -78,7 +78,7 @@ def _batch(
     job: Job, batch: Sequence[pathlib.Path], scratch: pathlib.Path, data: pathlib.Path
 ) -> int:
     inputs = tuple(str(path.absolute()) for path in batch)
-    spec = dataclasses.replace(job.spec(scratch), inputs=inputs)
+    spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
     spec.write(scratch / "spec.json")
     command = [str(job.environment.python), "-P", "-m", "fuzzfarm.harness.children", "trace"]
     ended = subprocess.run(
@@ -86,8 +86,9 @@ def _batch(
         stdin=subprocess.DEVNULL,
         capture_output=True,
         env=variables(command[0]),
-        cwd=scratch,
+        cwd=None if spec.sandbox else scratch,  # a confined child makes its own scratch folder
         timeout=LIMIT_S,
+        process_group=0,
         check=False,
     )
     if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:

@@ -12,6 +12,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
+from fuzzfarm.targets.permissions import Permissions
+
 Reference = str
 """`"package.module:object"`, imported only where the object is needed."""
 
@@ -126,6 +128,8 @@ class Terms:
     sensitive: bool = False
     """Whether it guards a border (paths, injection, tenants): its crashes are never filed in
     public."""
+    permissions: Permissions | None = None
+    """What the sandbox has to allow for this check; None: what its target declares."""
 
     def __post_init__(self) -> None:
         """ValueError for a number that no run could keep to."""
@@ -319,6 +323,9 @@ class Target:
     on_purpose: bool = False
     """Whether it fails by design (the canary): it runs only when named in full, never through a
     glob."""
+    permissions: Permissions | None = None
+    """What the sandbox has to allow for its checks. A user's target that leaves this out may use
+    the network and the system's temporary and cache folders."""
 
     def subject(self, spelling: str) -> Subject:
         """The subject that is spelled like this. Of one that is made of an object of yours, the

@@ -61,11 +61,14 @@ def _places() -> Iterator[str]:
     yield f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"
 
 
-def keep() -> None:
-    """Have later imports read and leave compiled code; to be called before any large one."""
+def keep(*, always: bool = False) -> None:
+    """Have later imports read and leave compiled code; to be called before any large one.
+
+    With `always`, new code goes to the farm's folder even if Python could write beside the sources.
+    """
     is_told, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
     if not is_told:
-        kept = None if _python_keeps() else folder()
+        kept = None if not always and _python_keeps() else folder()
         if kept is None:
             return
         sys.pycache_prefix, sys.dont_write_bytecode = str(kept / "bytecode"), False

@@ -68,7 +68,7 @@ class Executions:
         except FarmError:
             raise
         except BaseException as error:  # every escape is a finding; that is the farm's job
-            return None, self._keep(error, data)
+            return self._keep(error, data)
 
     def report(self) -> None:
         """Say where this process stands."""
@@ -100,11 +100,13 @@ class Executions:
     def _execute(self, data: bytes) -> object:
         return self._loaded.run(data, self._loaded.adapter)
 
-    def _keep(self, error: BaseException, data: bytes) -> str:
-        """The fingerprint of a failure, which is told."""
+    def _keep(self, error: BaseException, data: bytes) -> tuple[str | None, str]:
+        """Report a failure, and return what `run` returns for it."""
         try:
+            if self._keeper.is_blocked(error):
+                return "it ended at an attempt that the sandbox blocked", ""
             self._keeper.keep(error, data)
-            return self._keeper.mark_of(error)
+            return None, self._keeper.mark_of(error)
         except BaseException:  # our own bug: it must not look like one of the subject
             self._channel.say(Broke(traceback.format_exc()))
             os._exit(life.BROKE)

@@ -8,8 +8,9 @@ import pathlib
 import traceback
 from collections.abc import Sequence
 
+from fuzzfarm.harness.children import confinement
 from fuzzfarm.harness.children.channel import Channel
-from fuzzfarm.harness.children.messages import Sighting
+from fuzzfarm.harness.children.messages import Blocked, Sighting
 from fuzzfarm.harness.children.paths import MAX_PATHS, path_of
 from fuzzfarm.harness.failures.failure import Failure, from_exception, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -18,6 +19,8 @@ from fuzzfarm.targets import rows
 RECENT = ".recent"
 """Ends the name of the file with what ran before the input of a sighting."""
 MAX_RECENT_BYTES = 1 << 18
+BLOCKED_PRECISION = 100
+"""The count of blocked executions is sent whenever it has grown by one part in so many."""
 IMPROVEMENTS = 8
 """Number of slightly smaller inputs of a known fingerprint that are reported."""
 
@@ -43,12 +46,15 @@ class Keeper:
         self._fingerprint_of: dict[object, str] = {}
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
+        self._blocked = self._blocked_reported = 0
         self.counts: dict[str, int] = {}
         """Sightings since the last `take_counts`."""
 
     def keep(self, error: BaseException, data: bytes) -> str | None:
         """Record that `data` failed with `error`; returns the fingerprint if it is a new one."""
         let_go(error)
+        if self.is_blocked(error):
+            return None
         key = path_of(error)
         known = self._fingerprint_of.get(key)
         if known is not None and not self._improves(known, len(data)):
@@ -61,6 +67,17 @@ class Keeper:
         if new or self._improves(mark, len(data)):
             self._report(mark, failure, data)
         return mark if new else None
+
+    def is_blocked(self, error: BaseException) -> bool:
+        """Return whether the sandbox caused this error, and count the execution if it did."""
+        if not confinement.blocked_attempt(error):
+            return False
+        self._blocked += 1
+        unreported = self._blocked - self._blocked_reported
+        if unreported > self._blocked // BLOCKED_PRECISION:
+            self._blocked_reported = self._blocked
+            self._channel.say(Blocked(unreported))
+        return True
 
     def mark_of(self, error: BaseException) -> str:
         """The fingerprint of an error, which is not recorded."""

@@ -7,6 +7,7 @@ input. The child writes all of it before each execution; the supervisor reads af
 from __future__ import annotations
 
 import mmap
+import os
 import pathlib
 
 COUNT_AT = 8
@@ -22,17 +23,22 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
         return mmap.mmap(file.fileno(), size_bytes)
 
 
+def write(memory: mmap.mmap, data: bytes) -> None:
+    """Record the input that is about to be executed."""
+    memory[HEADER_BYTES : HEADER_BYTES + len(data)] = data
+    memory[:COUNT_AT] = (len(data) + 1).to_bytes(COUNT_AT, "little")
+
+
 def read(folder: pathlib.Path) -> bytes | None:
     """The last input; None when no execution ever began."""
     try:
-        stored = (folder / NAME).read_bytes()
+        with (folder / NAME).open("rb") as file:
+            # The length is stored plus one, so that an empty input differs from no input.
+            size = int.from_bytes(file.read(HEADER_BYTES)[:COUNT_AT], "little") - 1
+            room = os.fstat(file.fileno()).st_size - HEADER_BYTES
+            return file.read(size) if 0 <= size <= room else None
     except FileNotFoundError:
         return None
-    size = int.from_bytes(stored[:COUNT_AT], "little")
-    if size == 0 or size > len(stored) - HEADER_BYTES + 1:
-        return None
-    # The length is stored plus one, so that an empty input differs from no input.
-    return stored[HEADER_BYTES : HEADER_BYTES + size - 1]
 
 
 def executions(folder: pathlib.Path) -> int:

@@ -11,7 +11,7 @@ import traceback
 from collections.abc import Callable
 from typing import Protocol
 
-from fuzzfarm.harness.children import coverage, limits, monitor, patcher, start, words
+from fuzzfarm.harness.children import confinement, coverage, limits, monitor, patcher, start, words
 from fuzzfarm.harness.children.bare import Bare
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.instrument import Rewrite
@@ -45,6 +45,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     channel.say(Begun(os.getpid()))
     write_faults(spec)
     try:
+        confinement.begin_executing(spec, pathlib.Path(spec.folder))
         engine = drive.make(spec, channel, loaded)
         start.loaded()
         engine.fuzz()
@@ -67,6 +68,7 @@ def refuse(error: BaseException, channel: Channel) -> None:
 def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """What the job calls, its subject instrumented; None when it was refused, which is said."""
     write_faults(spec)
+    confinement.begin_loading(spec)
     try:
         loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
     except FarmError as error:

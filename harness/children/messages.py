@@ -83,6 +83,12 @@ class Sighting(NamedTuple):
     input: str
 
 
+class Blocked(NamedTuple):
+    """The number of further executions that ended at an attempt that the sandbox blocked."""
+
+    executions: int
+
+
 class Measured(NamedTuple):
     """What the subject makes of stored inputs, by sha256 (see `ledger`), and files of the store
     whose content is not what their names say."""
@@ -138,6 +144,7 @@ Message = (
     | Over
     | Progress
     | Sighting
+    | Blocked
     | Measured
     | Test
     | Outcome

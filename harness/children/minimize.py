@@ -22,7 +22,7 @@ import threading
 import traceback
 from collections.abc import Callable
 
-from fuzzfarm.harness.children import limits, start, strays
+from fuzzfarm.harness.children import confinement, last_input, limits, start, strays
 from fuzzfarm.harness.children.batches import (
     CANCELLED,
     CAPACITY,
@@ -81,6 +81,7 @@ class Warden:
         self._asleep = int(check.timeout_s / LOOK_S) if waits else ASLEEP
         self._folder = pathlib.Path(spec.folder)
         self._memory = mmap.mmap(-1, CAPACITY)
+        self._current_input = last_input.create(self._folder, CAPACITY)
         self._shared = memoryview(mmap.mmap(-1, mmap.PAGESIZE)).cast("Q")
         with (self._folder / CANCELLED).open("rb") as file:
             cancelled = mmap.mmap(file.fileno(), 8, access=mmap.ACCESS_READ)
@@ -121,7 +122,7 @@ class Warden:
         while batch is not None:
             self._shared[BUSY] = self._shared[LEAVING] = 0
             pid = self._fork(functools.partial(self._test, batch, start))
-            code, hung = self._vigil(pid).wait()
+            code, hung = self._wait(pid)
             if self._shared[LEAVING]:
                 return
             if code == BROKE:
@@ -239,14 +240,16 @@ class Warden:
 
         self._shared[BUSY] = self._shared[LEAVING] = 0
         memory_bytes = 0 if limited else 2 * self._memory_mib << 20
-        return self._vigil(self._fork(run), memory_bytes).wait()
+        return self._wait(self._fork(run), memory_bytes)
 
     # Both
 
-    def _vigil(self, pid: int, memory_bytes: int = 0) -> Vigil:
+    def _wait(self, pid: int, memory_bytes: int = 0) -> tuple[int, bool]:
         # A check may wait for a reply that never comes, and fail only then.
         asleep = max(self._asleep, int(self._want.limit_s / LOOK_S))
-        return Vigil(pid, self._shared, self._want.limit_s, memory_bytes, asleep)
+        ended = Vigil(pid, self._shared, self._want.limit_s, memory_bytes, asleep).wait()
+        confinement.clean_up_after(pid)
+        return ended
 
     def _fork(self, run: Callable[[], object]) -> int:
         pid = os.fork()
@@ -254,6 +257,7 @@ class Warden:
             code = 0
             try:
                 limits.die_with_parent()
+                confinement.begin_executing(self._spec, self._folder)
                 if self._loaded is None:
                     self._loaded = load_job(self._spec, instrumented=False)
                 run()
@@ -278,6 +282,7 @@ class Warden:
         def execute(data: bytes) -> BaseException | None:
             nonlocal count
             count += 1
+            last_input.write(self._current_input, data)
             try:
                 run(data, subject)
                 if strays.noted or threading.active_count() > len(threads):
@@ -294,6 +299,8 @@ class Warden:
             if error is None:
                 return None
             let_go(error)
+            if confinement.blocked_attempt(error):
+                return None
             path = path_of(error)
             mark = None if by_message else known.get(path)
             if len(known) > MAX_PATHS:
@@ -354,6 +361,7 @@ def main(arguments: list[str]) -> int:
     # Before the subject: one that handles signals itself, as engines of WebAssembly do, comes
     # first then, and its traps are no deaths. Enabling it again only changes the file.
     faulthandler.enable(all_threads=False)
+    confinement.begin_loading(spec)
     if arguments[1:] != [LATE]:
         try:
             loaded = load_job(spec, instrumented=False)

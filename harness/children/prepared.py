@@ -28,7 +28,7 @@ import threading
 import traceback
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.children import limits
+from fuzzfarm.harness.children import confinement, limits
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.engines import module_of
 from fuzzfarm.harness.children.messages import Apart, Died, Ended
@@ -173,6 +173,7 @@ class Prepared:
             self._end(number, code)
         else:
             job.channel.say(Died(code, job.pid))
+        confinement.clean_up_after(job.pid)
 
     def _end(self, number: int, code: int) -> None:
         job = self._jobs.pop(number)
@@ -214,4 +215,5 @@ def main(arguments: list[str]) -> int:
     from fuzzfarm.harness.children import monitor
 
     monitor.has_atheris()  # by importing it
+    importlib.import_module("fuzzfarm.harness.sandbox.process")
     return Prepared(socket.socket(fileno=int(arguments[0]))).serve()

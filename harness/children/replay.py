@@ -1,9 +1,9 @@
 """Runs inputs without coverage, each in a clean process of its own, with a worker's limits.
 
 This process imports the subject and never runs an input itself: for every request it forks, and
-the fork runs one input and ends. Requests are JSON lines on stdin (`check`, `input`, `folder`,
-`limited`: whether memory is, `spare`: whether the outline has such steps), answers go to the
-channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
+the fork runs one input and ends. Requests are JSON lines on stdin (`job`, `check`, `input`,
+`folder`, `limited`: whether memory is, `spare`: whether the outline has such steps), answers go to
+the channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
 subject that starts threads when imported cannot be forked: then this process runs one input itself
 and ends.
 """
@@ -22,7 +22,7 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TextIO
 
-from fuzzfarm.harness.children import last_input, limits, outlines, start, strays
+from fuzzfarm.harness.children import confinement, last_input, limits, outlines, start, strays
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import let_go
 from fuzzfarm.harness.children.loading import Loaded, load_job
@@ -32,7 +32,7 @@ from fuzzfarm.harness.children.watch import Watch
 from fuzzfarm.harness.failures.failure import from_exception, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets import resource, rows
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.errors import FarmError, MissingError
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.children.choices.cases import Tells
@@ -42,10 +42,11 @@ PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
 
 
-def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
+def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
     """Run one input in this process, which must be clean, and say how it ended."""
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
+    confinement.begin_executing(spec, folder)
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
     *earlier, data = rows.split(data)
@@ -57,8 +58,7 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
     def execute(data: bytes) -> BaseException | None:
         nonlocal runs
         runs += 1
-        memory[last_input.HEADER_BYTES : last_input.HEADER_BYTES + len(data)] = data
-        memory[: last_input.COUNT_AT] = (len(data) + 1).to_bytes(8, "little")
+        last_input.write(memory, data)
         try:
             run(data, loaded.adapter)
             strays.settle(threads)
@@ -78,6 +78,11 @@ def execute_one(loaded: Loaded, channel: Channel, request: dict[str, Any]) -> No
         return
     if error is not None:
         let_go(error)
+        if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
+            channel.say(
+                Refused(f"the input did not run to its end: {blocked}", MissingError.exit_code)
+            )
+            return
     failure = None if error is None else from_exception(error)
     if failure is None:
         channel.say(Outcome(None, None))
@@ -112,6 +117,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         start.loaded()
         return loaded
 
+    confinement.begin_loading(spec)
     load(spec.check)
     channel.say_ready()
     for line in os.fdopen(orders, encoding="utf-8"):
@@ -120,20 +126,23 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         forks = threading.active_count() == 1
         pid = os.fork() if forks else 0
         if pid == 0:
-            _run_and_leave(loaded, channel, request, forks)
+            _run_and_leave(spec, loaded, channel, request, forks)
         channel.say(Begun(pid))
         _, status = os.waitpid(pid, 0)
         channel.say(Ended(os.waitstatus_to_exitcode(status)))
+        confinement.clean_up_after(pid)
 
 
-def _run_and_leave(loaded: Loaded, channel: Channel, request: dict[str, Any], forked: bool) -> None:
+def _run_and_leave(
+    spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any], forked: bool
+) -> None:
     code = 0
     try:
         if forked:
             limits.die_with_parent()
         else:
             channel.say(Begun(os.getpid()))
-        execute_one(loaded, channel, request)
+        execute_one(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
     except BaseException:  # our own bug: told apart from the subject's death
         channel.say(Broke(traceback.format_exc()))
         code = BROKE

@@ -55,6 +55,10 @@ class Spec:
     """Size of the scenarios of a suite, relative to its usual one."""
     executions: int = -1
     """Stop after so many executions; -1: when told."""
+    sandbox: str = ""
+    """The sandbox's `Policy` as JSON; empty: the child is not confined."""
+    writable: tuple[str, ...] = ()
+    """Folders of the farm that this child writes to for later jobs, which it may fork."""
 
     def write(self, path: pathlib.Path) -> None:
         """Store as JSON at `path`."""

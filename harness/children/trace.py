@@ -11,7 +11,7 @@ import pathlib
 import signal
 import sys
 
-from fuzzfarm.harness.children import limits
+from fuzzfarm.harness.children import confinement, last_input, limits
 from fuzzfarm.harness.children.loading import load_job
 from fuzzfarm.harness.children.spec import Spec, read
 from fuzzfarm.targets.errors import FarmError
@@ -43,6 +43,7 @@ def main(arguments: list[str]) -> int:
         messages=False,
     )
     tracer.set_option("run:disable_warnings", ["module-not-imported", "no-data-collected"])
+    confinement.begin_loading(spec, str(pathlib.Path(arguments[1]).parent))
     tracer.start()
     try:
         said: dict[str, object] = {"inputs": _run(spec)}
@@ -57,9 +58,14 @@ def main(arguments: list[str]) -> int:
 
 def _run(spec: Spec) -> int:
     loaded = load_job(spec, instrumented=False)
+    folder = pathlib.Path(spec.folder)
+    confinement.begin_executing(spec, folder)
+    sizes = (pathlib.Path(path).stat().st_size for path in spec.inputs)
+    memory = last_input.create(folder, max(sizes, default=0))
     signal.signal(signal.SIGVTALRM, _interrupt)
     for path in spec.inputs:
         data = pathlib.Path(path).read_bytes()
+        last_input.write(memory, data)
         signal.setitimer(signal.ITIMER_VIRTUAL, 3 * loaded.check.timeout_s)
         try:
             loaded.run(data, loaded.adapter)

@@ -10,6 +10,7 @@ import tempfile
 import click
 
 from fuzzfarm.harness import completion, tracing
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.tracing import Part
@@ -30,6 +31,7 @@ TRACER = "coverage>=7.4"
 @click.option("--html", type=pathlib.Path, help="Folder of pages (default <home>/coverage/...).")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@no_sandbox
 def command(
     selections: tuple[str, ...],
     html: pathlib.Path | None,

@@ -14,6 +14,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands.run import carry_out, selected, sinks
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
@@ -65,6 +66,7 @@ class _Asked:
 @click.option("--home", type=pathlib.Path, help="Whose corpus and crashes are known.")
 @click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
+@no_sandbox
 def command(**given: Any) -> int:
     """Check a change: the same files give the same verdict, on any machine.
 

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, default_root, open_home
@@ -28,6 +29,7 @@ from fuzzfarm.targets.registry import Registry, discover
 @click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help="Pin beside it.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@no_sandbox
 def command(
     what: str,
     selection: str | None,

@@ -18,6 +18,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, SECONDS, Typed
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -69,6 +70,7 @@ LEAST_S = 3.0
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+@no_sandbox
 def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     selections: tuple[str, ...],
     suites: tuple[str, ...],

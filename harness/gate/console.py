@@ -15,7 +15,7 @@ from fuzzfarm.harness.runs.events import (
     TargetChosen,
     WorkerDied,
 )
-from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, crashes
+from fuzzfarm.harness.runs.summary import Heard, blocked_attempts, counted, crash_line, crashes
 
 _ENDS: Final = {
     "interrupted": "no verdict: it was interrupted",
@@ -56,6 +56,8 @@ class GateConsole:
             _aside(f"does not repeat, and fails nothing: {crash_line(heard.found[crash])}")
         for line in crashes(heard, run._replace(flaky_crashes=())):
             print(line)
+        for line in blocked_attempts(heard):
+            _aside(line)
         for job, end in sorted(heard.finished.items()):
             print(f"{job}: {counted(end.executions, 'execution')}")
         for job, message in sorted(heard.refused.items()):

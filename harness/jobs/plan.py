@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets import dictionaries
 from fuzzfarm.targets.errors import FarmError
@@ -33,6 +34,8 @@ class Job:
     lane: int = 1
     asked_engine: str | None = None
     """The engine that was asked for; None: the usual one of the check's kind."""
+    home: pathlib.Path | None = None
+    """The state directory, which the sandbox protects even inside a temporary folder."""
 
     @property
     def engine(self) -> str:
@@ -96,7 +99,12 @@ class Job:
             subject=self.selected.subject_name,
             folder=str(folder),
             sys_path=self.selected.found.sys_path,
+            sandbox=self.sandbox(),
         )
+
+    def sandbox(self) -> str:
+        """Return the value of `Spec.sandbox`; raise FarmError if the settings are malformed."""
+        return confinement.sandbox_of(self.selected, self.home)
 
     @property
     def inputs(self) -> Inputs:
@@ -142,8 +150,11 @@ def make_jobs(
     for item in selected:
         _must_be_driven(item, engine)
     single = [
-        Job(item, _environment(item, home, extra), extra, asked_engine=engine) for item in selected
+        Job(item, _environment(item, home, extra), extra, asked_engine=engine, home=home.root)
+        for item in selected
     ]
+    for job in single[:1]:
+        job.sandbox()  # a mistake in the settings is reported before anything starts
     for path in dict.fromkeys(job.dictionary for job in single if not job.selected.found.built_in):
         if path is not None:
             dictionaries.read(path)  # a mistake in it is told now, not by each worker

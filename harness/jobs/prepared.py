@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early
 from fuzzfarm.harness.children.messages import Apart, Begun, Ended, Message
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.targets import descriptors
 
 if TYPE_CHECKING:
@@ -74,6 +75,7 @@ class Prepared:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.pid, signal.SIGKILL)
         self._reap(0)
+        confinement.remove_folders(self.pid)
         self._control.close()
         if self._log_fd is not None:
             os.close(self._log_fd)
@@ -149,7 +151,8 @@ class Fork:
 def subject_of(job: Job) -> Hashable:
     """What jobs have in common whose workers come from one prepared process."""
     found, subject = job.selected.found, job.selected.subject_name
-    return job.environment.python, job.engine, found.module, subject, found.sys_path
+    permissions = job.selected.check.permissions  # a process cannot leave its sandbox
+    return job.environment.python, job.engine, found.module, subject, found.sys_path, permissions
 
 
 class Stock:

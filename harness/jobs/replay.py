@@ -121,7 +121,8 @@ class Replayer:
 
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
-        worker.request({**request, "check": self._spec.check, "spare": self._spare})
+        job = {"job": self._spec.job, "check": self._spec.check}
+        worker.request({**request, **job, "spare": self._spare})
         self._pid, self._outcome = None, None
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
@@ -133,7 +134,8 @@ class Replayer:
         code = worker.ended()
         for message in worker.messages():
             self._take(message, self._folder)
-            over = isinstance(message, Ended | Refused)
+            # A fork ends after its refusal, and that end must not count for the next input.
+            over = isinstance(message, Ended if self._pid is not None else Ended | Refused)
             if over and self._outcome is not None and not self._looks_again(worker, self._outcome):
                 self._busy = False
                 if self._pid is None:  # it cannot load the check, and is about to end

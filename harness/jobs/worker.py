@@ -20,6 +20,7 @@ from fuzzfarm.harness.children.messages import Begun, Message, from_line
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.early import CODE, variables
 from fuzzfarm.harness.failures.ends import cause_of
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.pipe import Pipe
 
 if TYPE_CHECKING:
@@ -91,6 +92,7 @@ class _Started:
         if self._process.stdin is not None:
             with contextlib.suppress(BrokenPipeError):
                 self._process.stdin.close()
+        confinement.remove_folders(self.pid)
 
 
 class Worker:

@@ -11,6 +11,8 @@ from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.inbox import Inbox
 from fuzzfarm.targets.kinds import engine_of
 
+CLAIMS, INBOXES = ".claims", ".new"
+
 
 class Corpora:
     """The corpora of one run on a home."""
@@ -27,12 +29,17 @@ class Corpora:
         if folder not in self._made:
             self._made[folder] = Corpus(
                 folder,
-                Claims(folder.parent / ".claims" / job.corpus),
-                Inbox(folder.parent / ".new" / job.corpus, self._run),
+                Claims(folder.parent / CLAIMS / job.corpus),
+                Inbox(folder.parent / INBOXES / job.corpus, self._run),
                 set_aside=self._home.set_aside / "corpus" / target / job.corpus,
                 max_size_bytes=job.selected.check.max_size_bytes,
             )
         return self._made[folder]
+
+
+def worker_folders(corpus: Corpus) -> tuple[pathlib.Path, pathlib.Path]:
+    """Return the folders in which all workers of the same target take locks and leave inputs."""
+    return corpus.folder.parent / CLAIMS, corpus.folder.parent / INBOXES
 
 
 def reader_of(job: Job) -> str:

@@ -6,6 +6,7 @@ import pathlib
 from collections.abc import Collection, Iterable
 
 from fuzzfarm.harness.outcome import BROKEN, INTERRUPTED, is_full, mishap
+from fuzzfarm.harness.runs.blocked import is_mostly_blocked
 from fuzzfarm.harness.runs.journal import NAME
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.targets.errors import FarmError, MissingError
@@ -22,8 +23,8 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
 
 def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) -> int:
     """1 for crashes that are to fail a run; else that of a job which cannot run, 3 for one that
-    was begun and tried nothing (a green run would be a lie), 130 when interrupted, or 0. Jobs that
-    rest were not to begin."""
+    was begun and tried nothing or was mostly blocked by the sandbox (a green run would be a lie),
+    130 when interrupted, or 0. Jobs that rest were not to begin."""
     if reason.startswith("broke"):
         return BROKEN
     if reason in ("full", "surroundings"):
@@ -42,4 +43,5 @@ def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) ->
         return 0
     begun = [running for running in jobs if running.started]
     idle = any(running.totals.executions == 0 or running.tally.idle for running in begun)
-    return MissingError.exit_code if idle or not begun else 0
+    blocked = any(is_mostly_blocked(it.totals.blocked, it.totals.executions) for it in begun)
+    return MissingError.exit_code if idle or blocked or not begun else 0

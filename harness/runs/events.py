@@ -137,6 +137,20 @@ class Noticed(NamedTuple):
     message: str
 
 
+class AttemptBlocked(NamedTuple):
+    """An attempt of the code under test that the sandbox blocked, and the setting that allows it.
+
+    `input` is the input as a literal, which may be shortened; None if no input was running.
+    """
+
+    action: str
+    resource: str
+    setting: str
+    input: str | None
+    size_bytes: int
+    replay: str
+
+
 class JobRefused(NamedTuple):
     """The job cannot run: a package is missing, a check raises at import. In the user's words."""
 
@@ -176,6 +190,8 @@ class JobFinished(NamedTuple):
     """Declared exceptions of the target that excused nothing: they may not be needed any more."""
     note: str = ""
     """Warning for a person, such as the rules of a machine that never ran; empty: none."""
+    blocked_executions: int = 0
+    """Executions that ended at an attempt that the sandbox blocked, to within one percent."""
 
 
 class RunFinished(NamedTuple):
@@ -207,6 +223,7 @@ Event = (
     | CrashTold
     | WorkerDied
     | Noticed
+    | AttemptBlocked
     | JobRefused
     | SuiteTestFinished
     | JobFinished

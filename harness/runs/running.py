@@ -15,6 +15,7 @@ from fuzzfarm.harness.children import last_input
 from fuzzfarm.harness.children.messages import (
     Apart,
     Begun,
+    Blocked,
     Died,
     Message,
     Over,
@@ -23,13 +24,12 @@ from fuzzfarm.harness.children.messages import (
     Refused,
     Test,
 )
-from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.early import ROOT
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prepared import Stock, subject_of
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.runs.corpora import reader_of
+from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.tally import Tally
@@ -59,6 +59,8 @@ class Totals:
     """Counts over all workers of the job; edges and features are the best of them."""
 
     executions: int = 0
+    blocked: int = 0
+    """Executions that ended at an attempt that the sandbox blocked."""
     edges: int = 0
     features: int = 0
     slowest_s: float = 0.0
@@ -157,12 +159,8 @@ class Running:
         """Have a worker forked (again) from a prepared process; its first message is `begun`."""
         job, dictionary = self.job, self.job.dictionary
         steady = self._options.steady
-        spec = Spec(
-            job=job.name,
-            package=job.selected.found.module,
-            check=job.selected.check_name,
-            subject=job.selected.subject_name,
-            folder=str(self._folder / str(self.restarts + 1)),
+        spec = dataclasses.replace(
+            job.spec(self._folder / str(self.restarts + 1)),
             seed=self._next_seed(),
             corpus=self._found_folder(),
             store="" if steady else str(self.corpus.folder),
@@ -171,13 +169,13 @@ class Running:
             inputs=self.large_seeds if not self.started else (),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
-            sys_path=job.selected.found.sys_path,
             deadly=tuple(self._deadly),
             known_hangs=self._known_hangs,
             measure=job.lane == 1,
             executions=self._left(),
             scale=self._options.scale,
             steady=steady,
+            writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
         self.ready, self._died, self.started = False, None, True
         self._asked_s = time.monotonic()
@@ -265,6 +263,9 @@ class Running:
                 return
             case Over():
                 self.over = True
+                return
+            case Blocked(executions=executions):
+                self.totals.blocked += executions
                 return
             case Progress():
                 self._progress(message)

@@ -7,7 +7,9 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.harness.runs import blocked
 from fuzzfarm.harness.runs.events import (
+    AttemptBlocked,
     CrashFound,
     CrashTold,
     Event,
@@ -39,6 +41,7 @@ class Heard:
     references: set[str] = dataclasses.field(default_factory=set)
     """Jobs on subjects of the farm's own."""
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
+    blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
 
     def note(self, job: str, event: Event) -> None:
         """Keep what the summary needs of an event."""
@@ -50,6 +53,8 @@ class Heard:
                 self.found[found.crash] = found
             case CrashTold() as told:
                 self.told[told.crash] = told
+            case AttemptBlocked() as attempt:
+                self.blocked.append((job, attempt))
             case JobRefused(message=message):
                 self.refused[job] = message
             case SuiteTestFinished() as test:
@@ -67,6 +72,7 @@ class Heard:
 def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
     """Lines for a person; `idle` is one about jobs that never began."""
     yield from crashes(heard, run)
+    yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
     for job, end in heard.finished.items():
         if end.executions and heard.tests and not end.edges:
@@ -127,6 +133,17 @@ def crashes(heard: Heard, run: RunFinished) -> Iterator[str]:
         else:
             yield crash_line(found)
     if known:
+        yield ""
+
+
+def blocked_attempts(heard: Heard) -> Iterator[str]:
+    """Yield the attempts that the sandbox blocked, and the executions that they ended."""
+    for job, attempt in heard.blocked:
+        yield from blocked.lines(job, attempt)
+    for job, end in heard.finished.items():
+        if blocked.is_mostly_blocked(end.blocked_executions, end.executions):
+            yield f"{job}: did not test its subject, because the sandbox ended most executions"
+    if heard.blocked:
         yield ""
 
 

@@ -28,8 +28,10 @@ from fuzzfarm.harness.children.messages import Begun, Measured, Message, Ready, 
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.outcome import Broke
+from fuzzfarm.harness.runs import blocked
 from fuzzfarm.harness.runs.ending import cause_of, exit_code
 from fuzzfarm.harness.runs.estimate import chance_next_hour
 from fuzzfarm.harness.runs.events import (
@@ -81,6 +83,7 @@ class Supervisor:
         self._trials = Trials(folder, at_once, steady=options.steady)
         self._scratch = folder
         suffix = home_option(home.root) if options.elsewhere else ""
+        self._suffix = suffix
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._held: list[Sighted] = []
         """Sightings of a steady run, whose trials begin when all jobs are over."""
@@ -118,6 +121,7 @@ class Supervisor:
         self._findings.flush()
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
+        yield from self._blocked()
         yield from self._last_words()
         for job, told in self._findings.told():
             yield self._said(told, job)
@@ -167,6 +171,12 @@ class Supervisor:
                 self._told.add(problem)
                 yield self._said(Noticed(problem), job)
         self._places.problems.clear()
+        yield from self._blocked()
+
+    def _blocked(self) -> Iterator[Said]:
+        for attempt in confinement.new_attempts():
+            event = blocked.event_of(attempt, self._scratch.with_name("blocked"), self._suffix)
+            yield Said(self._options.run, time.time(), attempt.job or None, event)
 
     def _left_s(self) -> float:
         """Seconds until the workers have to stop."""
@@ -366,6 +376,7 @@ class Supervisor:
             sampled_executions=totals.sampled,
             silent_exemptions=tuple(sorted(totals.silent or ())),
             note=totals.note,
+            blocked_executions=totals.blocked,
         )
 
     def _finished(self, reason: str) -> RunFinished:

@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness.commands.run import LARGEST
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
@@ -25,6 +26,7 @@ from fuzzfarm.targets.registry import discover
 @click.option("--list", "listed", is_flag=True, help="Show the jobs, and run none.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--summary", type=pathlib.Path, metavar="FILE", help="Also written as Markdown.")
+@no_sandbox
 def nightly(
     names: tuple[str, ...],
     scale: float,

@@ -6,6 +6,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.kinds import Fuzz, Machine, Subject, Suite, Target
+from fuzzfarm.targets.permissions import Permissions
 
 ME: Final = "fuzzfarm.targets.gossip"
 
@@ -21,6 +22,8 @@ MEMBERS: Final = {
     "mishaps": "members die, stand still or leave, and are back: all agree within 90 s",
     "moves": "a name moves, or somebody else gets its address: all agree within 90 s",
 }
+OWN_NETWORK = Permissions(network=True)
+"""Permissions of suites whose hosts have addresses in network namespaces of their own."""
 
 TARGET = Target(
     subjects={
@@ -79,6 +82,7 @@ TARGET = Target(
             scenarios=(*THRESHOLDS, *(f"real-{name}" for name in THRESHOLDS)),
             summary="members, deaths, churn, 10,000 entries: in virtual time, and on real sockets",
             thresholds={**THRESHOLDS, **{f"real-{name}": it for name, it in THRESHOLDS.items()}},
+            permissions=OWN_NETWORK,
         ),
         "members": Suite(
             check=f"{ME}.members.check:check",
@@ -87,6 +91,7 @@ TARGET = Target(
             summary="real programs that die, stand still, leave and move agree who is there",
             thresholds=MEMBERS,
             retries=0,  # the check itself tries twice
+            permissions=OWN_NETWORK,
         ),
     },
     faults=FAULTS,

@@ -5,8 +5,20 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.kinds import Subject, Suite, Target
+from fuzzfarm.targets.permissions import Permissions
 
 ME: Final = "fuzzfarm.targets.release"
+BUILDS: Final = Permissions(
+    write=(
+        *(".", "$FUZZ_FILES"),
+        # Where uv, pip and the compilers of extension modules keep what they download.
+        *("$UV_CACHE_DIR", "$UV_TOOL_DIR", "$UV_PYTHON_INSTALL_DIR", "$PIP_CACHE_DIR"),
+        *("~/.local/share/uv", "$XDG_DATA_HOME/uv", "~/.npm", "~/go", "~/.ccache"),
+        *("~/.cargo", "$CARGO_HOME", "$CARGO_TARGET_DIR", "~/.rustup", "$RUSTUP_HOME"),
+    ),
+    network=True,
+    system_folders=True,
+)
 
 TARGET = Target(
     subjects={
@@ -51,6 +63,9 @@ TARGET = Target(
             check=f"{ME}.apps.check:check",
             scenarios=f"{ME}.apps.settings:names",
             summary="your web applications start, their pages are right, and their logs are clean",
+            # It runs the user's own commands and a browser, and gives them no fuzzed input.
+            permissions=Permissions(write=("/",), network=True),
         ),
     },
+    permissions=BUILDS,
 )

@@ -40,7 +40,7 @@ def attempt(home: Home, crash: Crash, selected: Selected, environment: Environme
     failure is another crash, unless seeds fail with it as well: then the version is skipped,
     because the target does not fit it.
     """
-    job = Job(selected, environment, crash.example.requirements)
+    job = Job(selected, environment, crash.example.requirements, home=home.root)
     try:
         with replaying(home, job) as replays:
             return _judged(crash, job, replays)

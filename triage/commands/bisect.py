@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.durations import SECONDS
@@ -46,6 +47,7 @@ class _Asked:
 @click.option("--seconds", type=SECONDS, default=900.0, show_default=True, help="Time limit.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@no_sandbox
 def command(crash_id: str, **options: Any) -> int:
     """Find the first bad version of the subject's package, and the one that fixed the crash.
 

@@ -14,6 +14,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.registry import Found, Registry, discover
@@ -39,6 +40,7 @@ SHOWN_BYTES = 40
 @click.option("--seed", type=int, help="A whole number; else at random, and told.")
 @click.option("--minimize/--no-minimize", default=True, help="Make each input small (default).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object a line, for programs.")
+@no_sandbox
 def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) -> int:
     """Plant each fault of TARGETs in the reference, and hunt it with the checks that must find it.
 

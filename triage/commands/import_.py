@@ -14,6 +14,7 @@ from typing import Any
 
 import click
 
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.home import Home, default_root, open_home
@@ -40,6 +41,7 @@ LEFT_BEHIND_S = 24 * 3600.0
 @click.option("--max-mib", type=int, default=1024, show_default=True, help="Unpacked, in all.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@no_sandbox
 def command(
     paths: tuple[pathlib.Path, ...],
     on: str | None,

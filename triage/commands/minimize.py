@@ -10,6 +10,7 @@ import time
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
@@ -31,6 +32,7 @@ SAY_EVERY_S = 1.0
 )
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@no_sandbox
 def command(
     crash_id: str,
     seconds: float,

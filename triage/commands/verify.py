@@ -8,6 +8,7 @@ import pathlib
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
@@ -27,6 +28,7 @@ from fuzzfarm.triage.verification import Verified, verify
 @click.option("--on", metavar="SELECTION", help="On this instead: resp:parse@redis-py==8.1.0.")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object per trial, for programs.")
+@no_sandbox
 def command(
     crash_ids: tuple[str, ...],
     everything: bool,

@@ -151,6 +151,8 @@ class Search:
     def _keep(self, error: BaseException, data: ConjectureData) -> None:
         if not self._name:  # a test with a name is one of a user's suite, and any error its failure
             refuse(error, self._around.channel)
+        if self._around.keeper.is_blocked(error):
+            return
         try:
             told = cases.stored(data)
             self._around.keeper.keep(error, self._form(told))

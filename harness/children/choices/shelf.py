@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import pathlib
 import time
@@ -66,13 +67,20 @@ class Shelf:
             self._backlog.say()
 
     def store(self, data: bytes) -> None:
-        """Put a test case into the corpus; it appears there whole or not at all."""
+        """Put a test case into the corpus."""
         name = hashlib.sha256(data).hexdigest()
         if name in self._known or self._corpus is None:
             return
         self._draft.write_bytes(data)
         sha1 = hashlib.sha1(data, usedforsecurity=False).hexdigest()
-        self._draft.replace(self._corpus / sha1)
+        try:
+            self._draft.replace(self._corpus / sha1)
+        except OSError as error:
+            # The sandbox may have mounted the two folders separately. The supervisor recognizes a
+            # half-written file by its name.
+            if error.errno != errno.EXDEV:
+                raise
+            (self._corpus / sha1).write_bytes(data)
         self._known.add(name)
         if self._backlog is not None:
             self._backlog.know(name)

@@ -237,7 +237,7 @@ class SuiteEngine:
 
         Returns the test that it counts for.
         """
-        if ended.error is None:
+        if ended.error is None or self._keeper.is_blocked(ended.error):
             return test
         test = self._by_name.get(ended.test, test)
         last = last_input.read(pathlib.Path(self._spec.folder)) or b""

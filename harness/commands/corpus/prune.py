@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, find_home
 
 if TYPE_CHECKING:
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 )
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@no_sandbox
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Remove inputs that reach nothing more than the others do, on any subject that has measured
     them.

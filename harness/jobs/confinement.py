@@ -1,0 +1,75 @@
+"""The supervisor's side of the sandbox: the command's temporary folder, and blocked attempts.
+
+A command has one such folder, which is made for its first confined child and removed when it ends.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import pathlib
+
+from fuzzfarm.harness.children import last_input
+from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.sandbox import attempts, folders
+from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, Attempt
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED
+from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.selection import Selected
+
+PREFIX = "fuzzfarm-sandbox-"
+
+
+class _Command:
+    """The sandboxes of this command."""
+
+    def __init__(self) -> None:
+        self.root = own_folder(PREFIX)
+        for name in (SHARED, ATTEMPTS):
+            (self.root / name).mkdir()
+        self.unread = attempts.Unread(str(self.root))
+        self._monitors = False
+        self._denied_groups: set[int] = set()
+
+    def monitor_connections(self) -> None:
+        """Start approving the connections of children, unless that has begun already."""
+        from fuzzfarm.harness.sandbox.seccomp import Monitor  # many commands never need it
+
+        if not self._monitors:
+            self._monitors = True
+            with contextlib.suppress(OSError):  # children then rely on their Python-level guard
+                Monitor(str(self.root), self._record_connection)
+
+    def _record_connection(self, pid: int, address: str) -> None:
+        """Record that native code or a subprocess tried to connect; it is suspended meanwhile."""
+        group = os.getpgid(pid)
+        if group not in self._denied_groups:
+            self._denied_groups.add(group)
+            job, folder = attempts.worker_of(str(self.root), group)
+            data = last_input.read(pathlib.Path(folder)) if folder else None
+            attempts.record(str(self.root), Attempt(job, CONNECT, address, ALLOW_NETWORK, data))
+
+
+_command = functools.cache(_Command)
+
+
+def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
+    """Return the value of `Spec.sandbox` for a check; raise FarmError for malformed settings."""
+    if permissions.mode() == permissions.OFF:
+        return ""
+    policy = permissions.policy_of(selected, home, _command().root)
+    if policy.kernel and not policy.network:
+        _command().monitor_connections()
+    return policy.to_json()
+
+
+def remove_folders(pid: int) -> None:
+    """Remove the scratch and temporary folders of a child process that has ended."""
+    if _command.cache_info().currsize:
+        folders.remove(folders.of_process(str(_command().root), pid))
+
+
+def new_attempts() -> list[Attempt]:
+    """Return the blocked attempts that no earlier call has returned."""
+    return list(_command().unread.take()) if _command.cache_info().currsize else []

@@ -1,0 +1,156 @@
+"""Decides the sandbox of a job, from what its target declares and what the project allows."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import pathlib
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.sandbox.attempts import TABLE
+from fuzzfarm.harness.sandbox.policy import Policy, is_within
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.kinds import Tests
+from fuzzfarm.targets.permissions import Permissions
+from fuzzfarm.targets.project import find_project
+from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.tables import read
+
+VARIABLE: Final = "FUZZ_SANDBOX"
+"""Environment variable that holds the mode, so that commands started by this one share it."""
+ON, PYTHON_ONLY, OFF = "on", "python", "off"
+UNDECLARED: Final = Permissions(network=True, system_folders=True)
+"""Permissions of a user's target that declares none."""
+EVERYTHING: Final = Permissions(write=("/",), network=True)
+_ADDRESS: Final = "HOST:PORT"
+_VARIABLE: Final = re.compile(r"\$\{?(\w+)")
+_TEMPORARY: Final = ("/tmp", "/var/tmp", "$TMPDIR", "$XDG_RUNTIME_DIR")
+_CACHES: Final = ("~/.cache", "$XDG_CACHE_HOME")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Settings:
+    """The table `[tool.fuzzfarm.sandbox]`."""
+
+    write: tuple[str, ...] = ()
+    network: bool = False
+    tests: bool = False
+    """Whether the project's Hypothesis tests are confined, too."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Project:
+    """The folder that relative paths in permissions start from, and its settings."""
+
+    folder: pathlib.Path
+    settings: Settings = Settings()
+    sets_network: bool = False
+    """Whether the table has the key `network`: `false` also applies to undeclared targets."""
+
+
+def mode() -> str:
+    """Return `ON`, `PYTHON_ONLY` or `OFF`; raise FarmError if the variable holds anything else."""
+    given = os.environ.get(VARIABLE) or ON
+    if given not in (ON, PYTHON_ONLY, OFF):
+        raise FarmError(f"{VARIABLE}={given} is not a mode: use {ON}, {PYTHON_ONLY} or {OFF}")
+    return given
+
+
+def project() -> Project:
+    """Return the project of the working directory; raise FarmError if its table is malformed."""
+    start = pathlib.Path.cwd()
+    try:
+        found = find_project(start)
+    except FarmError:  # the registry reports the unreadable file, and built-in targets still run
+        found = None
+    if found is None:
+        folders = (one for one in (start, *start.parents) if (one / "pyproject.toml").is_file())
+        return Project(next(folders, start))
+    file, table = found[0], found[1].get("sandbox", {})
+    settings = read(Settings, table, f"{file}: [{TABLE}]")
+    if any("\0" in path for path in settings.write):
+        raise FarmError(f"{file}: [{TABLE}]: a path in write has a NUL character: remove it")
+    return Project(file.parent, settings, "network" in table)
+
+
+def permissions_of(selected: Selected, project: Project) -> Permissions:
+    """Return the permissions of a check, before the paths that the project allows are added."""
+    if isinstance(selected.check, Tests):
+        declared = Permissions(write=(_hypothesis_storage(),))
+        declared = declared if project.settings.tests else EVERYTHING
+    else:
+        usual = Permissions() if selected.found.built_in else UNDECLARED
+        declared = selected.check.permissions or selected.found.target.permissions or usual
+    if declared is UNDECLARED and project.sets_network:
+        declared = dataclasses.replace(declared, network=False)
+    # A server that the user names may be on another machine.
+    network = project.settings.network or selected.subject.argument == _ADDRESS
+    return dataclasses.replace(declared, network=declared.network or network)
+
+
+def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path) -> Policy:
+    """Return the sandbox of a check. `home` is the state directory, `root` the command's folder."""
+    here, start = project(), pathlib.Path.cwd()
+    permissions = permissions_of(selected, here)
+    is_suite = isinstance(selected.check, Tests)
+    if is_suite and here.settings.tests:
+        _make_folders([_hypothesis_storage()], "the example database of Hypothesis")
+    named = [*_paths(permissions.write, here.folder), *_allowed_by_settings(here)]
+    system = _system_folders() if permissions.system_folders else []
+    # Any of these may lie in a temporary folder, and is not temporary for that.
+    repository = [folder for folder in start.parents if (folder / ".git").exists()][:1]
+    owned = [str(path.resolve()) for path in (start, here.folder, *repository, home) if path]
+    owned += [path for path in _paths(("~",), start) if path not in system]
+    return Policy(
+        root=str(root),
+        start=str(start),
+        project=str(here.folder),
+        write=(*named, *system),
+        protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
+        network=permissions.network,
+        kernel=mode() == ON,
+        loads_in_start=is_suite,  # pytest finds its root folder and settings from there
+    )
+
+
+def _hypothesis_storage() -> str:
+    """Return the folder of the example database, in which failing test cases are stored."""
+    given = os.environ.get("HYPOTHESIS_STORAGE_DIRECTORY") or ".hypothesis"
+    return str(pathlib.Path(given).absolute())
+
+
+def _allowed_by_settings(project: Project) -> list[str]:
+    paths = list(_paths(project.settings.write, project.folder))
+    _make_folders(paths, f"[{TABLE}] write")
+    return paths
+
+
+def _make_folders(paths: Iterable[str], source: str) -> None:
+    """Create the paths that do not exist, because the kernel can only allow those that do."""
+    for path in map(pathlib.Path, paths):
+        try:
+            if not path.exists():
+                path.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise FarmError(
+                f"{source}: {path} cannot be created: {error.strerror}; name an existing path"
+            ) from error
+
+
+def _system_folders() -> list[str]:
+    caches = list(_paths(_CACHES, pathlib.Path("/")))
+    with contextlib.suppress(FarmError):  # a user without a home directory has no cache
+        _make_folders(caches, "cache")
+    return [path for path in (*_paths(_TEMPORARY, pathlib.Path.cwd()), *caches) if path != "/"]
+
+
+def _paths(texts: Iterable[str], folder: pathlib.Path) -> Iterator[str]:
+    """Yield the resolved paths, skipping those with a variable that is unset or empty."""
+    for text in texts:
+        if all(os.environ.get(name) for name in _VARIABLE.findall(text)):
+            expanded = os.path.expanduser(os.path.expandvars(text))  # noqa: PTH111 - never raises
+            if not expanded.startswith("~"):
+                yield os.path.realpath(folder / expanded)

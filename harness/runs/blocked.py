@@ -1,0 +1,57 @@
+"""Turns the attempts that the sandbox blocked into events, and those into lines for a person."""
+
+from __future__ import annotations
+
+import hashlib
+import pathlib
+import shlex
+from collections.abc import Iterator
+
+from fuzzfarm.harness.runs.events import AttemptBlocked
+from fuzzfarm.harness.runs.telling import preview
+from fuzzfarm.harness.sandbox.attempts import Attempt, remedy
+
+
+def event_of(
+    attempt: Attempt, folder: pathlib.Path | None = None, options: str = ""
+) -> AttemptBlocked:
+    """Return the event of an attempt. Its input is stored in `folder`, so that it can be replayed.
+
+    `options` end the replay command.
+    """
+    data, replay = attempt.data, ""
+    if data is not None and folder is not None:
+        path = folder / hashlib.sha256(data).hexdigest()[:12]
+        folder.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+        here = pathlib.Path.cwd()
+        shown = path.relative_to(here) if path.is_relative_to(here) else path
+        replay = shlex.join(["fuzz", "replay", str(shown), attempt.job]) + options
+    return AttemptBlocked(
+        action=attempt.action,
+        resource=attempt.resource,
+        setting=attempt.setting,
+        input=None if data is None else preview(data),
+        size_bytes=len(data or b""),
+        replay=replay,
+    )
+
+
+def is_mostly_blocked(blocked: int, executions: int) -> bool:
+    """Return whether the sandbox ended so many executions that a job did not test its subject."""
+    return 2 * blocked > executions
+
+
+def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
+    """Yield the report of one attempt: what it was, its input, and the setting that allows it."""
+    prefix = f"{job}: " if job else ""
+    resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
+    yield f"{prefix}the sandbox blocked an attempt to {blocked.action} {resource}"
+    if blocked.input is None:
+        yield "  no input was running"
+    else:
+        unit = "byte" if blocked.size_bytes == 1 else "bytes"
+        yield f"  input of {blocked.size_bytes:,} {unit}: {blocked.input}"
+    if blocked.replay:
+        yield f"  {blocked.replay}"
+    yield f"  {remedy(blocked.setting)}"

@@ -1,0 +1,91 @@
+"""Records of blocked attempts: one file for each, written by any process of a command.
+
+The name of a file is made of the job, the action and the folder. An attempt that repeats with
+other file names, in other workers or in replays is therefore recorded once.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import json
+import os
+import pathlib
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS
+
+TABLE: Final = "tool.fuzzfarm.sandbox"
+ALLOW_NETWORK: Final = "network = true"
+CONNECT: Final = "connect to"
+MAX_PER_JOB: Final = 10
+"""Attempts that are recorded for one job; inputs can name any number of folders."""
+
+
+class Attempt(NamedTuple):
+    """One blocked attempt, such as to `write to` the `resource` /etc/hosts."""
+
+    job: str
+    action: str
+    resource: str
+    setting: str
+    """The line of the settings table that would allow it."""
+    data: bytes | None = None
+    """The input that was running; None while the code under test was being loaded."""
+
+
+def remedy(setting: str) -> str:
+    """Return the advice for a blocked attempt that this setting would allow."""
+    return f"to allow it, set {setting} under [{TABLE}] in pyproject.toml"
+
+
+def record(root: str, attempt: Attempt, scope: str = "") -> None:
+    """Record an attempt, unless its job has one with the same action and `scope`, or too many."""
+    job = _digest(attempt.job)
+    folder = pathlib.Path(root, ATTEMPTS)
+    path = folder / f"{job}-{_digest(attempt.action + scope)}"
+    with contextlib.suppress(OSError):  # the attempt is blocked even if the disk is full
+        if path.exists() or len(list(folder.glob(f"{job}-*"))) >= MAX_PER_JOB:
+            return
+        data = None if attempt.data is None else attempt.data.hex()
+        draft = folder / f".{os.urandom(8).hex()}"
+        draft.write_text(json.dumps([*attempt[:-1], data]), encoding="ascii")
+        draft.replace(path)
+
+
+def announce_worker(base: pathlib.Path, job: str, folder: str) -> None:
+    """Record in `base` which job this process group runs, and where its current input is."""
+    with contextlib.suppress(OSError):  # an attempt is then reported without them
+        (base / f"group-{os.getpgrp()}").write_text(json.dumps([job, folder]), encoding="ascii")
+
+
+def worker_of(root: str, group: int) -> tuple[str, str]:
+    """Return what `announce_worker` recorded for a process group; empty texts if nothing."""
+    for path in pathlib.Path(root).glob(f"*/group-{group}"):
+        with contextlib.suppress(OSError, ValueError, TypeError):
+            job, folder = json.loads(path.read_bytes())
+            return str(job), str(folder)
+    return "", ""
+
+
+class Unread:
+    """The attempts of a command that were not reported yet."""
+
+    def __init__(self, root: str) -> None:
+        self._folder = pathlib.Path(root, ATTEMPTS)
+        self._read: set[pathlib.Path] = set()
+
+    def take(self) -> Iterator[Attempt]:
+        """Yield each new attempt once."""
+        for path in sorted(set(self._folder.glob("[!.]*")) - self._read):
+            self._read.add(path)
+            # The code under test can write to this folder, so a file may hold anything.
+            with contextlib.suppress(OSError, ValueError, TypeError):
+                job, action, resource, setting, data = json.loads(path.read_bytes())
+                texts = str(job), str(action), str(resource), str(setting)
+                yield Attempt(*texts, None if data is None else bytes.fromhex(data))
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode("utf-8", "backslashreplace")).hexdigest()[:16]

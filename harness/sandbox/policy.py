@@ -1,0 +1,80 @@
+"""The rules that a supervisor sends to a child process: what the code under test may change."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from collections.abc import Iterable
+from typing import Final
+
+SHARED: Final = "shared"
+"""Subfolder of `Policy.root` for servers that all workers of a command share."""
+ATTEMPTS: Final = "blocked"
+"""Subfolder of `Policy.root` in which blocked attempts are recorded."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Policy:
+    """The sandbox of one job. All paths are absolute and free of symbolic links."""
+
+    root: str
+    """Temporary folder of the command. Each child process makes its own folders in it."""
+    start: str
+    """Working directory of the command."""
+    project: str
+    write: tuple[str, ...] = ()
+    """Files and folders that the code under test may change, in addition to its own folders."""
+    protect: tuple[str, ...] = ()
+    """Folders that stay read-only although they may lie inside a writable one."""
+    network: bool = False
+    """Whether connections beyond loopback are allowed."""
+    kernel: bool = True
+    """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
+    loads_in_start: bool = False
+    """Whether the code is loaded in `start`, and moves to its scratch folder only afterwards."""
+
+    def to_json(self) -> str:
+        """Return the policy as JSON."""
+        return json.dumps(dataclasses.asdict(self))
+
+
+def from_json(text: str) -> Policy:
+    """Return the policy that `Policy.to_json` wrote."""
+    fields = json.loads(text)
+    return Policy(**fields | {name: tuple(fields[name]) for name in ("write", "protect")})
+
+
+def is_within(path: str, folder: str) -> bool:
+    """Return whether `path` is `folder` or lies below it.
+
+    >>> is_within("/tmp/a", "/tmp"), is_within("/tmp2", "/tmp"), is_within("/tmp", "/")
+    (True, False, True)
+    """
+    return path == folder or path.startswith(folder.rstrip("/") + "/")
+
+
+class Rules:
+    """Writable and protected paths. The closest one above a path decides; in a tie, protection."""
+
+    def __init__(self, write: Iterable[str], protect: Iterable[str] = ()) -> None:
+        self._writable = dict.fromkeys(write, True) | dict.fromkeys(protect, False)
+
+    def allows(self, path: str) -> bool:
+        """Return whether the file or folder at this resolved path may be changed."""
+        while path:
+            if path in self._writable:
+                return self._writable[path]
+            path = path.rpartition("/")[0]
+        return self._writable.get("/", False)
+
+    def writable(self) -> list[str]:
+        """Return the paths that were made writable."""
+        return [path for path, writable in self._writable.items() if writable]
+
+    def holes(self) -> list[str]:
+        """Return the protected folders that lie inside a writable one."""
+        return [
+            path
+            for path, writable in self._writable.items()
+            if not writable and path != "/" and self.allows(path.rpartition("/")[0] or "/")
+        ]

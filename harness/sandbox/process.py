@@ -1,0 +1,83 @@
+"""Confines the current process: its folders, the kernel's restrictions and the guard, together."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from fuzzfarm.harness.sandbox import attempts, landlock, mounts, seccomp
+from fuzzfarm.harness.sandbox.folders import Folders
+from fuzzfarm.harness.sandbox.guard import Guard
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED, Policy, Rules
+
+DEVICES: Final = tuple(
+    f"/dev/{name}" for name in ("null", "zero", "full", "random", "urandom", "ptmx", "pts", "shm")
+)
+"""Devices that ordinary programs write to. `multiprocessing` keeps its locks in /dev/shm."""
+
+
+class Sandbox:
+    """The confinement of this process, which begins with its construction and cannot be undone.
+
+    The process must have one thread. `own` are the farm's folders that it has to write to.
+    """
+
+    def __init__(self, policy: Policy, own: Iterable[str]) -> None:
+        self.policy = policy
+        self.job = ""
+        self.current_input: Callable[[], bytes | None] = lambda: None
+        self._recorded: set[tuple[str, str]] = set()
+        allowed = Rules(policy.write, policy.protect)
+        self._folders = Folders(policy, mirrored=not allowed.allows(policy.start))
+        self.base = self._folders.base
+        self._guard: Guard | None = None
+        everywhere = "/" in policy.write
+        rules = Rules(["/"]) if everywhere else self._restrict_files(own)
+        if policy.kernel and not policy.network and landlock.abi() >= landlock.MINIMUM_ABI:
+            seccomp.install(policy.root)
+        self._folders.enter()
+        if not (everywhere and policy.network):
+            self._guard = Guard(policy, rules, self._folders.original, self._report)
+            self._guard.install()
+
+    def begin_worker(self) -> None:
+        """Give this process, usually a fork, its own scratch and temporary folders."""
+        with self._unguarded():
+            self._folders.separate()
+
+    def end_worker(self, pid: int) -> None:
+        """Remove the folders of a fork that has ended."""
+        with self._unguarded():
+            self._folders.discard(pid)
+            (self.base / f"group-{pid}").unlink(missing_ok=True)
+
+    def explain(self, error: BaseException) -> str | None:
+        """Return a line about the blocked attempt that caused this error; None if there is none."""
+        return None if self._guard is None else self._guard.explain(error)
+
+    def _unguarded(self) -> contextlib.AbstractContextManager[None]:
+        return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
+
+    def _restrict_files(self, own: Iterable[str]) -> Rules:
+        """Have the kernel enforce the rules if it can; return the rules that are in effect."""
+        policy = self.policy
+        shared = [f"{policy.root}/{name}" for name in (SHARED, ATTEMPTS)]
+        ours = [os.path.realpath(path) for path in (str(self.base), *shared, *DEVICES, *own)]
+        rules = Rules([*policy.write, *ours], policy.protect)
+        if not policy.kernel or landlock.abi() < landlock.MINIMUM_ABI:
+            return rules
+        if not mounts.protect_holes(rules):
+            rules = Rules(landlock.without_holes(rules))
+        landlock.restrict(rules.writable())
+        return rules
+
+    def _report(self, action: str, resource: str, setting: str, scope: str) -> None:
+        # Libraries try to cache compiled code beside their sources, and manage without.
+        if "__pycache__" in resource.split("/") or (action, scope) in self._recorded:
+            return
+        if len(self._recorded) < attempts.MAX_PER_JOB:
+            self._recorded.add((action, scope))
+            attempt = attempts.Attempt(self.job, action, resource, setting, self.current_input())
+            attempts.record(self.policy.root, attempt, scope)

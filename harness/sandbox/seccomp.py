@@ -1,0 +1,165 @@
+"""Has the supervisor approve each connection of a child process, through a seccomp filter.
+
+Landlock restricts the network by port only, so it cannot distinguish loopback from other hosts.
+The filter suspends `connect` and `sendto` in the process and all its descendants, until a thread of
+the supervisor has read the address. That thread must run in the supervisor, because many systems
+let only an ancestor read the memory of a process.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import errno
+import fcntl
+import os
+import pathlib
+import select
+import signal
+import socket
+import struct
+import threading
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.sandbox import addresses, libc
+
+
+class _Machine(NamedTuple):
+    """The audit number of an architecture, and its numbers of system calls."""
+
+    audit: int
+    seccomp: int
+    connect: int
+    sendto: int
+
+
+_MACHINE: Final = {
+    "x86_64": _Machine(0xC000_003E, 317, 42, 44),
+    "aarch64": _Machine(0xC000_00B7, 277, 203, 206),
+}.get(os.uname().machine)
+_SOCKET: Final = "monitor"
+_LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
+_ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
+_SET_FILTER: Final = 1
+_FLAGS: Final = 4 | 8
+"""SPEC_ALLOW, without which some kernels slow the process down, and NEW_LISTENER."""
+_RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
+_REQUEST: Final = struct.Struct("=QIIiIQ6Q")
+_RESPONSE: Final = struct.Struct("=QqiI")
+_CONTINUE: Final = 1
+
+Blocked = Callable[[int, str], None]
+"""Function that is called with the ID of a suspended process and the address that it was denied."""
+
+
+def install(root: str) -> bool:
+    """Have the monitor in the folder `root` approve connections; return whether that works here."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
+        try:
+            with _socket_path(root) as path:
+                monitor.connect(path)
+            listener = new_listener()
+        except OSError:  # a container may forbid seccomp, or have a listener of its own
+            return False
+        socket.send_fds(monitor, [b"\0"], [listener])
+        os.close(listener)
+    return True
+
+
+def new_listener() -> int:
+    """Install the filter and return the descriptor that receives its requests, or raise OSError."""
+    if _MACHINE is None:
+        raise OSError(errno.ENOSYS, "unknown architecture")
+    # Offsets in `struct seccomp_data`: 0 the call, 4 the architecture, 48 the fifth argument.
+    steps = (
+        (_LOAD, 0, 0, 4),
+        (_JUMP_IF_EQUAL, 0, 7, _MACHINE.audit),
+        (_LOAD, 0, 0, 0),
+        (_JUMP_IF_EQUAL, 6, 0, _MACHINE.connect),
+        (_JUMP_IF_EQUAL, 0, 4, _MACHINE.sendto),
+        (_LOAD, 0, 0, 48),  # `send` is `sendto` without an address, and must stay fast
+        (_JUMP_IF_EQUAL, 0, 3, 0),
+        (_LOAD, 0, 0, 52),
+        (_JUMP_IF_EQUAL, 0, 1, 0),
+        (_RETURN, 0, 0, _ALLOW),
+        (_RETURN, 0, 0, _NOTIFY),
+    )
+    code = ctypes.create_string_buffer(b"".join(struct.pack("=HBBI", *step) for step in steps))
+    libc.forbid_new_privileges()
+    program = struct.pack("@HP", len(steps), ctypes.addressof(code))
+    return libc.call("syscall", _MACHINE.seccomp, _SET_FILTER, _FLAGS, program)
+
+
+class Monitor:
+    """The supervisor's side: a thread that answers all filters for as long as the command runs."""
+
+    def __init__(self, root: str, blocked: Blocked) -> None:
+        self._blocked = blocked
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
+            with _socket_path(root) as path:
+                inbox.bind(path)
+            descriptor = inbox.detach()
+        # The thread inherits the mask. Signals have to interrupt the waits of the main thread.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+        try:
+            threading.Thread(target=self._serve, args=(descriptor,), daemon=True).start()
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+    def _serve(self, descriptor: int) -> None:
+        inbox, poller = socket.socket(fileno=descriptor), select.poll()
+        poller.register(inbox, select.POLLIN)
+        while True:
+            for ready, events in poller.poll():
+                if ready == descriptor:
+                    for listener in socket.recv_fds(inbox, 1, 1)[1]:
+                        os.set_inheritable(listener, False)
+                        poller.register(listener, select.POLLIN)
+                elif events & select.POLLIN:
+                    with contextlib.suppress(OSError):  # the process was interrupted or killed
+                        self._answer(ready)
+                else:  # every process with this filter has ended
+                    poller.unregister(ready)
+                    os.close(ready)
+
+    def _answer(self, listener: int) -> None:
+        request = bytearray(_REQUEST.size)
+        fcntl.ioctl(listener, _RECEIVE, request)
+        number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
+        is_connect = _MACHINE is not None and call == _MACHINE.connect
+        remote = _remote_address(pid, arguments[1 if is_connect else 4])
+        if remote is None:
+            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
+            return
+        try:
+            self._blocked(pid, remote)
+        finally:
+            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
+
+
+def _remote_address(pid: int, pointer: int) -> str | None:
+    """Return the address at `pointer` in a process if it is beyond loopback, and else None.
+
+    An address that cannot be read is let through: to deny it would also deny loopback.
+    """
+    try:
+        with pathlib.Path(f"/proc/{pid}/mem").open("rb", buffering=0) as memory:
+            raw = os.pread(memory.fileno(), 24, pointer).ljust(24, b"\0")
+    except (OSError, OverflowError):
+        return None
+    (family,) = struct.unpack_from("=H", raw)
+    packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
+    if packed is None or addresses.is_loopback(packed):
+        return None
+    return addresses.shown(socket.inet_ntop(family, packed), int.from_bytes(raw[2:4]))
+
+
+@contextlib.contextmanager
+def _socket_path(root: str) -> Iterator[str]:
+    """Yield a path of the monitor's socket that is short enough, however long `root` is."""
+    folder = os.open(root, os.O_PATH)
+    try:
+        yield f"/proc/self/fd/{folder}/{_SOCKET}"
+    finally:
+        os.close(folder)
