@@ -41,9 +41,9 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         _python(),
         _engine(),
         _uv(),
-        *of_sandbox(),
         *_machine(),
         *of_home(home),
+        *of_sandbox(),
         *of_subjects(registry),
         *(Finding(item.name, "broken", str(item.error)) for item in registry.broken),
     ]

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import hashlib
 import pathlib
+import re
 import shlex
 from collections.abc import Iterator
 
-from fuzzfarm.harness.runs.events import AttemptBlocked
+from fuzzfarm.harness.runs.events import AttemptBlocked, CrashFound
 from fuzzfarm.harness.runs.telling import preview
-from fuzzfarm.harness.sandbox.attempts import Attempt, remedy
+from fuzzfarm.harness.sandbox.attempts import TABLE, Attempt, remedy
+
+_DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]")
 
 
 def event_of(
@@ -34,6 +37,16 @@ def event_of(
         input=None if data is None else preview(data),
         size_bytes=len(data or b""),
         replay=replay,
+    )
+
+
+def doubt(found: CrashFound) -> str:
+    """Return a warning for a crash that a silent denial of the kernel may have caused, or ""."""
+    if _DENIED.search(found.title) is None:
+        return ""
+    return (
+        f"{found.crash} may come from the sandbox, which cannot report what native code is denied; "
+        f"if so, allow the path under [{TABLE}]"
     )
 
 

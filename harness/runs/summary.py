@@ -143,7 +143,9 @@ def blocked_attempts(heard: Heard) -> Iterator[str]:
     for job, end in heard.finished.items():
         if blocked.is_mostly_blocked(end.blocked_executions, end.executions):
             yield f"{job}: did not test its subject, because the sandbox ended most executions"
-    if heard.blocked:
+    doubts = [line for found in heard.found.values() if (line := blocked.doubt(found))]
+    yield from doubts
+    if heard.blocked or doubts:
         yield ""
 
 

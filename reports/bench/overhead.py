@@ -23,7 +23,7 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.early import ROOT
@@ -32,10 +32,20 @@ from fuzzfarm.targets.registry import load, open_target
 
 ADDR_NO_RANDOMIZE = 0x0040000
 """Flag of `personality(2)`."""
-SIDES = ("fuzzfarm.harness.children.atheris", "fuzzfarm.reports.bench.plain")
-"""Ours, and plain atheris."""
 SILENCE_S = 120.0
 """Longest wait for a line of either side."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Side:
+    """A module that runs the check, and the value of `Spec.sandbox` for it."""
+
+    module: str = "fuzzfarm.harness.children.atheris"
+    sandbox: str = ""
+
+
+SIDES = (Side(), Side("fuzzfarm.reports.bench.plain"))
+"""Ours, and plain atheris."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,6 +60,7 @@ class Case:
     goal: float
     first: bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"
     """Input that both sides begin with, beside the seeds of the check."""
+    sys_path: tuple[str, ...] = ()
 
 
 FORMATS = "fuzzfarm.reports.bench.formats"
@@ -90,7 +101,7 @@ def measure(case: Case, rounds: int, folder: pathlib.Path) -> Measured:
     ours: list[float] = []
     plain: list[float] = []
     for number in range(rounds):
-        one, other = _rates(case, number + 1, folder)
+        one, other = rates(case, number + 1, folder, SIDES)
         ours.append(one)
         plain.append(other)
     return Measured(case, tuple(ours), tuple(plain), _mutator_us(case))
@@ -118,14 +129,14 @@ def _inputs(case: Case) -> tuple[Inputs, pathlib.Path]:
     return inputs, found.corpus / inputs.seeds
 
 
-def _rates(case: Case, seed: int, folder: pathlib.Path) -> tuple[float, ...]:
-    """Executions per CPU second of each side of `SIDES`."""
+def rates(case: Case, seed: int, folder: pathlib.Path, sides: Sequence[Side]) -> tuple[float, ...]:
+    """Run the sides at once on one core, and return their executions per CPU second."""
     core = {min(os.sched_getaffinity(0))}
     running: list[_Running] = []
     try:
         with _same_addresses():
-            for module in SIDES:
-                running.append(_Running(case, module, seed, folder / "scratch" / module))
+            for number, one in enumerate(sides):
+                running.append(_Running(case, one, seed, folder / "scratch" / str(number)))
                 os.sched_setaffinity(running[-1].pid, core)
         while any(side.rate is None for side in running):
             for side in _readable(running):
@@ -163,7 +174,7 @@ def _readable(running: list[_Running]) -> list[_Running]:
 class _Running:
     """One side: a process, and its executions per CPU second once they are done."""
 
-    def __init__(self, case: Case, module: str, seed: int, scratch: pathlib.Path) -> None:
+    def __init__(self, case: Case, side: Side, seed: int, scratch: pathlib.Path) -> None:
         self.case = case
         self.rate: float | None = None
         self._began_s, self._began, self._rest = 0.0, 0, b""
@@ -173,11 +184,18 @@ class _Running:
         self.fds = {self._events, self._stats}
         for fd in self.fds:
             os.set_blocking(fd, False)
-        spec = _spec(case, seed, scratch, (events, stats))
+        spec = _spec(case, side, seed, scratch, (events, stats))
         environment = {**os.environ, "PYTHONHASHSEED": "0"}
         environment["PYTHONPATH"] = ROOT
         self._child = subprocess.Popen(
-            [sys.executable, "-P", "-m", "fuzzfarm.reports.bench.unmeasured", module, str(spec)],
+            [
+                sys.executable,
+                "-P",
+                "-m",
+                "fuzzfarm.reports.bench.unmeasured",
+                side.module,
+                str(spec),
+            ],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=stats,
@@ -220,7 +238,9 @@ class _Running:
         os.close(self._events)
 
 
-def _spec(case: Case, seed: int, scratch: pathlib.Path, fds: tuple[int, int]) -> pathlib.Path:
+def _spec(
+    case: Case, side: Side, seed: int, scratch: pathlib.Path, fds: tuple[int, int]
+) -> pathlib.Path:
     """The file that tells a worker what to do, in a new folder."""
     shutil.rmtree(scratch, ignore_errors=True)
     corpus = scratch / "corpus"
@@ -240,6 +260,8 @@ def _spec(case: Case, seed: int, scratch: pathlib.Path, fds: tuple[int, int]) ->
         event_fd=fds[0],
         stats_fd=fds[1],
         plain_mutations=True,
+        sys_path=case.sys_path,
+        sandbox=side.sandbox,
     )
     path = scratch / "spec.json"
     spec.write(path)

@@ -8,7 +8,7 @@ from fuzzfarm.harness.verbs import Verbs
 
 VERBS = (
     *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
-    *("coverage", "fingerprint", "minimize", "wire"),
+    *("coverage", "fingerprint", "minimize", "sandbox", "wire"),
 )
 
 
