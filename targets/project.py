@@ -9,7 +9,7 @@ from typing import Any
 from fuzzfarm.targets.errors import FarmError, one_line
 from fuzzfarm.targets.saved import text_of
 
-SETTINGS = ("targets", "tests", "servers", "nightly", "release", "audit", "apps")
+SETTINGS = ("targets", "tests", "servers", "nightly", "release", "audit", "apps", "secrets")
 """Keys of the table `[tool.fuzzfarm]`."""
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 
+from fuzzfarm.targets import streams
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.build import SCENARIOS, check
@@ -31,4 +32,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
+    streams.install()
     sys.exit(main())

@@ -1,0 +1,59 @@
+"""The ways in which a secret appears in text: quoted, escaped and encoded."""
+
+from __future__ import annotations
+
+import binascii
+import json
+import urllib.parse
+from collections.abc import Iterator
+from typing import Final
+
+SHORTEST_PART: Final = 8
+"""Characters of the shortest encoded form, or single line of a secret, that is looked for."""
+_HTML: Final = {"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#x27;"}
+
+
+def of(secret: str) -> set[str]:
+    """Return the spellings of a secret.
+
+    >>> sorted(one for one in of("pass word") if one.startswith("pass"))
+    ['pass word', 'pass%20word', 'pass+word']
+    """
+    data = secret.encode("utf-8", "surrogateescape")
+    once = {*_quoted(secret), repr(data)[2:-1], repr(data + b'"')[2:-2]}
+    twice = {again for text in once for again in _quoted(text)}  # a repr inside JSON, for example
+    lines = [line.strip() for line in secret.splitlines() if not line.startswith("-----")]
+    return {
+        secret,
+        " ".join(secret.split()),
+        data.decode("latin-1"),  # files and inputs are searched in this encoding
+        secret.translate(str.maketrans(_HTML)),
+        json.dumps(secret)[1:-1].replace("/", "\\/"),
+        urllib.parse.quote(data),
+        urllib.parse.quote(data, safe=""),
+        urllib.parse.quote_plus(data),
+        *once,
+        *twice,
+        *(part for part in (*lines, data.hex(), *_base64(data)) if len(part) >= SHORTEST_PART),
+    }
+
+
+def _quoted(text: str) -> tuple[str, ...]:
+    """Return the text as it appears between the quotes of Python and JSON strings."""
+    return (
+        repr(text)[1:-1],
+        repr(f'{text}"')[1:-2],  # inside a longer string that has both kinds of quotes
+        ascii(text)[1:-1],
+        json.dumps(text)[1:-1],
+        json.dumps(text, ensure_ascii=False)[1:-1],
+    )
+
+
+def _base64(data: bytes) -> Iterator[str]:
+    """Yield the base64 of the data, alone and at each alignment inside longer data."""
+    for shift in range(3):
+        text = binascii.b2a_base64(bytes(shift) + data, newline=False).decode("ascii")
+        # The characters at both ends also depend on the neighboring bytes.
+        inner = text[-(-shift * 4 // 3) : (shift + len(data)) * 4 // 3]
+        for part in (inner,) if shift else (inner, text):
+            yield from (part, part.replace("+", "-").replace("/", "_"))
