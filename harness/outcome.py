@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets import descriptors, masking, streams
 from fuzzfarm.targets.errors import FarmError
 
 SHRUNK = 4
@@ -66,13 +66,19 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
 
     An int that a command returns is its exit code. A `FarmError` becomes one line on stderr and its
     `exit_code`, as does a `mishap`; wrong use is 2; any other exception is our bug: a traceback
-    and 70.
+    and 70. Everything that it prints is masked and escaped (see `streams`).
     """
     descriptors.open_closed_streams()
+    if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal that cannot show a letter is no bug
+        sys.stdout.reconfigure(errors="backslashreplace")
+    with streams.guarded():
+        return _exit_code(command, args)
+
+
+def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
     name, stdout = command.name or "fuzz", sys.stdout
-    if isinstance(stdout, io.TextIOWrapper):  # a terminal that cannot show a letter is no bug
-        stdout.reconfigure(errors="backslashreplace")
     try:
+        masking.begin()
         code = command.main(
             args=None if args is None else list(args), prog_name=name, standalone_mode=False
         )
@@ -126,7 +132,7 @@ def _say(line: str) -> None:
     """One line on stderr; it may repeat what a damaged file says, which must not move a cursor."""
     letters = (
         letter if letter.isprintable() else letter.encode("unicode_escape").decode("ascii")
-        for letter in line
+        for letter in masking.mask(line)
     )
     try:
         click.echo("".join(letters), err=True)

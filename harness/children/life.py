@@ -74,7 +74,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
         return None
     modules = loaded.suite.modules() if loaded.suite else loaded.subject.instrument
     coverage.hear_landmarks()
-    vocabulary.set_words(words.words_of(modules))
+    vocabulary.set_words(words.without_secrets(words.words_of(modules), spec.secrets))
     cpu_time.bare = Bare(tuple(modules))
     return loaded
 

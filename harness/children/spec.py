@@ -55,6 +55,8 @@ class Spec:
     """Size of the scenarios of a suite, relative to its usual one."""
     executions: int = -1
     """Stop after so many executions; -1: when told."""
+    secrets: tuple[str, ...] = ()
+    """Names of the environment variables that hold secrets."""
 
     def write(self, path: pathlib.Path) -> None:
         """Store as JSON at `path`."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import importlib
 import inspect
+import os
 import re
 import sys
 import types
@@ -38,6 +39,22 @@ def words_of(prefixes: Iterable[str]) -> tuple[bytes, ...]:
                 if word:
                     found[word] = None
     return tuple(sorted(found, key=lambda word: (len(word), word))[:MAX_WORDS])
+
+
+def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tuple[bytes, ...]:
+    """Return the words that contain no secret of these environment variables.
+
+    A module that reads a secret when it is imported would otherwise teach it to the fuzzer.
+    """
+    if not variables:
+        return words
+    from fuzzfarm.targets import credentials, masking
+
+    values = {name: os.environ.get(name, "") for name in variables}
+    masker = masking.Masker(credentials.find(values, credentials.Settings(mask=variables)))
+    if not masker.in_input(b"\n".join(words)):
+        return words
+    return tuple(word for word in words if not masker.in_input(word))
 
 
 def to_dictionary(words: Iterable[bytes]) -> str:

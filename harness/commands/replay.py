@@ -12,6 +12,7 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.harness.jobs.cases import LARGEST_BYTES, Case
@@ -67,17 +68,18 @@ def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, obje
     """The object that `--json` prints: the first failure, and how often there was one."""
     failing = [outcome for outcome in outcomes if outcome.failure is not None]
     first = failing[0] if failing else Outcome()
+    failure = first.failure and masked(first.failure, Scope(own=_own(job)))
     return {
         "job": job.name,
         "version": job.subject_version,
         "size_bytes": len(case.data),
         "failed": len(failing),
         "tries": len(outcomes),
-        "title": title(first.failure, _own(job)) if first.failure else None,
-        "kind": first.failure.kind if first.failure else None,
-        "fingerprint": first.fingerprint,
+        "title": title(failure, _own(job)) if failure else None,
+        "kind": failure.kind if failure else None,
+        "fingerprint": line_of(failure, _own(job)) if failure else None,
         "same": None if case.fingerprint is None else first.fingerprint == case.fingerprint,
-        "trace": first.failure.text if first.failure else None,
+        "trace": failure.text if failure else None,
     }
 
 
@@ -108,8 +110,9 @@ def _tell(job: Job, case: Case, outcome: Outcome) -> None:
     if outcome.failure is None:
         click.echo(f"{name}: did not fail")
         return
-    click.echo(outcome.failure.text.rstrip())
-    click.echo(f"{name}: {outcome.failure.kind}: {title(outcome.failure, _own(job))}")
+    failure = masked(outcome.failure, Scope(own=_own(job)))
+    click.echo(failure.text.rstrip())
+    click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = outcome.fingerprint == case.fingerprint
         click.echo("fails the same way as stored" if same else "fails in ANOTHER way than stored")

@@ -7,16 +7,18 @@ machines can be joined in any order, any number of times. Its state follows from
 from __future__ import annotations
 
 import dataclasses
-import hashlib
 import json
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
+from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import STATES, Trial, state
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, plain, to_record
+from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
+from fuzzfarm.targets.masking import mask
 
-__all__ = ["FORMAT", "STATES", "Trial"]
+__all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
 
 FORMAT = 2
 """Version of `crash.json`; 1 had one state instead of the facts that it follows from."""
@@ -60,78 +62,7 @@ class Sighting:
         return fingerprint.crash_id(self.target, self.package, line)
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Seen:
-    """The sightings of one crash in one run; times in Unix seconds."""
-
-    count: int
-    first_s: float
-    last_s: float
-    versions: tuple[str, ...] = ()
-    """Versions of the subject that were seen failing."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Issue:
-    """The crash's issue in one repository, as last seen at `time_s`."""
-
-    number: int
-    url: str
-    time_s: float
-    closed: bool = False
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Bisection:
-    """Between which versions (or revisions) the bug came and went; None: not known.
-
-    `skipped` could not be tried.
-    """
-
-    time_s: float
-    last_good: str | None = None
-    first_bad: str | None = None
-    last_bad: str | None = None
-    first_fixed: str | None = None
-    skipped: tuple[str, ...] = ()
-
-
 _Fact = TypeVar("_Fact", Trial, Issue, Bisection)
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Example:
-    """The sighting that a crash is replayed with, and all that belongs to just this one."""
-
-    data: bytes
-    selection: str
-    """What it failed on: `resp:parse@redis-py==8.1.0`."""
-    requirements: tuple[str, ...]
-    title: str
-    failure: Failure
-    own: tuple[str, ...]
-    failed: int = 0
-    """How many of `tries` replays in clean processes failed."""
-    tries: int = 0
-    original_bytes: int | None = None
-    """Size before it was minimized; None: it was not."""
-    source: str = ""
-    """Digest of the code that it failed on, where that came from a folder."""
-
-    @property
-    def sha256(self) -> str:
-        """SHA-256 of the input, in hexadecimal."""
-        return hashlib.sha256(self.data).hexdigest()
-
-    @property
-    def size_bytes(self) -> int:
-        """Size of the input in bytes."""
-        return len(self.data)
-
-    @property
-    def reproduced(self) -> str:
-        """How often it failed again when tried: `3/3`; empty before."""
-        return f"{self.failed}/{self.tries}" if self.tries else ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -157,6 +88,16 @@ class Crash:
     """Issues by repository, `OWNER/NAME`."""
     bisections: Mapping[str, Bisection] = dataclasses.field(default_factory=dict)
     """Bisections by what was searched: `package NAME` or `git PATH`."""
+
+    @property
+    def scope(self) -> Scope:
+        """The facts that its ID depends on in addition to the failure."""
+        return Scope(self.target, self.package, self.example.own)
+
+    @property
+    def split(self) -> str:
+        """The end of its fingerprint if it is a part that a person split off, or else nothing."""
+        return "".join(self.fingerprint.partition(SPLIT)[1:])
 
     @property
     def state(self) -> str:
@@ -240,7 +181,7 @@ def of(sighting: Sighting) -> Crash:
         ),
         trials={trial.key: trial} if sighting.tries else {},
     )
-    return named(crash)
+    return without_secrets(named(crash))
 
 
 def named(crash: Crash) -> Crash:
@@ -248,25 +189,51 @@ def named(crash: Crash) -> Crash:
 
     An id that a person chose stays, and so does the part that a person split off.
     """
-    example = crash.example
-    _, mark, part = crash.fingerprint.partition(SPLIT)
-
-    def id_of(line: str) -> str:
-        return fingerprint.crash_id(crash.target, crash.package, line)
-
-    line = fingerprint.fingerprint(example.failure, example.own) + mark + part
-    older = fingerprint.former(example.failure, example.own)
-    former = [id_of(text + mark + part) for text in older]
-    chosen = crash.id not in ("", id_of(crash.fingerprint))
-    name = crash.id if chosen else id_of(line)
-    ids = [crash.id, id_of(line), *former]
+    example, scope, split = crash.example, crash.scope, crash.split
+    failure = with_part(example.failure, scope, split)
+    ids = ids_of(failure, scope, split)
+    name = ids[0] if not crash.id or crash.id in own_ids(crash) else crash.id
     return dataclasses.replace(
         crash,
         id=name,
-        fingerprint=line,
+        fingerprint=line_of(failure, example.own) + split,
         fingerprint_version=fingerprint.VERSION,
-        aliases=_union(ids, crash.aliases, but=("", name)),
+        aliases=_union([crash.id, *ids], crash.aliases, but=("", name)),
+        example=dataclasses.replace(example, failure=failure),
     )
+
+
+def own_ids(crash: Crash) -> tuple[str, ...]:
+    """Return the IDs that follow from the stored fingerprint. Any other was chosen by a person."""
+    note = crash.example.failure.masking
+    if note is None or not note.ids:
+        return (crash.scope.id_of(crash.fingerprint),)
+    ids = ids_of(crash.example.failure, crash.scope, crash.split)
+    return ids if crash.split else ids[:1]
+
+
+def exact_fingerprint(crash: Crash) -> str:
+    """Return the fingerprint to compare replays with. It may contain a secret: never show it."""
+    note = crash.example.failure.masking
+    exact = exact_line(crash.example.failure, crash.example.own) if note and note.sealed else None
+    return crash.fingerprint if exact is None else exact + crash.split
+
+
+def without_secrets(crash: Crash) -> Crash:
+    """Return the crash with its texts masked. Its ID, its aliases and its input stay the same."""
+    example = crash.example
+    failure, line = masked(example.failure, crash.scope, example.data), crash.fingerprint
+    if failure is example.failure:
+        title = mask(example.title)
+    else:
+        failure = with_part(failure, crash.scope, crash.split)
+        title = fingerprint.title(failure, example.own)  # the old one may end inside a secret
+        if failure.masking and failure.masking.ids:
+            line = failure.masking.fingerprint + crash.split
+    if failure is example.failure and title == example.title:
+        return crash
+    example = dataclasses.replace(example, failure=failure, title=title)
+    return dataclasses.replace(crash, example=example, fingerprint=line)
 
 
 def tried(crash: Crash, trial: Trial) -> Crash:

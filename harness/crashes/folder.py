@@ -27,11 +27,14 @@ from fuzzfarm.harness.crashes.crash import (
     Seen,
     Trial,
     named,
+    own_ids,
     to_json,
+    without_secrets,
 )
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
+from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.failures.failure import MAX_TEXT, from_record
-from fuzzfarm.harness.failures.fingerprint import VERSION, crash_id
+from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.home import Home, write_atomic
 
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
@@ -102,7 +105,7 @@ def _read(files: Files) -> Crash | Problem:
         crash = _decoded(json.loads(files.facts()), files)
         if crash.id != folder.name:
             raise ValueError(f"it describes {crash.id}")
-        return named(crash) if crash.fingerprint_version < VERSION else crash
+        return without_secrets(named(crash) if crash.fingerprint_version < VERSION else crash)
     except OSError as error:
         return Problem(folder.name, path, error.strerror or str(error))
     except RecursionError:
@@ -140,6 +143,7 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
     elif crash != known:
         counts_only = dataclasses.replace(crash, runs=known.runs) == known
         write_atomic(folder / "crash.json", _encoded(crash), durable=not counts_only)
+        scrub(folder / "trace.txt")  # it may be from a version that did not mask secrets
 
 
 def _write(path: pathlib.Path, data: bytes) -> None:
@@ -189,7 +193,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
     )
     if not crash.runs:
         raise ValueError("no run has seen it")
-    if crash_id(crash.target, crash.package, crash.fingerprint) not in (crash.id, *crash.aliases):
+    if {crash.id, *crash.aliases}.isdisjoint(own_ids(crash)):
         raise ValueError("its id is not that of its target, package and fingerprint")
     return crash
 

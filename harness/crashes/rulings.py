@@ -12,8 +12,7 @@ import pathlib
 import re
 from typing import Any
 
-from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named
-from fuzzfarm.harness.failures.fingerprint import crash_id
+from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named, own_ids
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.project import find_project
@@ -95,7 +94,7 @@ NONE = Rulings()
 def whole(crash: Crash) -> Crash:
     """The crash that this is a part of, if a person split it off; else the crash itself."""
     line, mark, _ = crash.fingerprint.partition(SPLIT)
-    if not mark or crash.id != crash_id(crash.target, crash.package, crash.fingerprint):
+    if not mark or crash.id not in own_ids(crash):
         return crash
     return named(dataclasses.replace(crash, id="", fingerprint=line, aliases=()))
 

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from types import CodeType, TracebackType
 from typing import Any
 
+from fuzzfarm.harness.failures import note
 from fuzzfarm.harness.failures.documented import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
@@ -24,6 +25,8 @@ MAX_FRAMES = 200
 """Frames kept per exception: the outermost and innermost halves of a deeper stack."""
 MAX_TEXT = 64 * 1024
 """Characters of traceback text kept."""
+MAX_MESSAGE = 2000
+"""Characters kept of one message."""
 MAX_TOLD = 60
 """Innermost calls of one exception that its text shows."""
 MAX_CHAIN = 8
@@ -76,6 +79,8 @@ class Failure:
     text: str = ""
     via: str = ""
     members: tuple[Failure, ...] = ()
+    masking: note.Masking | None = None
+    """The facts that masking its secrets has to preserve (see `masked`)."""
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
@@ -84,6 +89,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["frames"] = tuple(map(plain, failure.frames))
     record["chain"] = tuple(map(to_record, failure.chain))
     record["members"] = tuple(map(to_record, failure.members))
+    if masking := record.pop("masking"):
+        record["masking"] = masking._asdict()
     return record
 
 
@@ -105,6 +112,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         text=str(record.get("text", "")),
         via=str(record.get("via", "")),
         members=tuple(from_record(member) for member in record.get("members", ())),
+        masking=note.from_record(record["masking"]) if "masking" in record else None,
     )
 
 
@@ -190,7 +198,7 @@ def _about(error: BaseException) -> str:
 
 def _message(error: BaseException) -> str:
     try:
-        return str(error)[:2000]
+        return str(error)[:MAX_MESSAGE]
     except (
         Exception
     ) as broken:  # the subject's own __str__ may fail; that is no reason to lose a crash

@@ -8,7 +8,7 @@ import pathlib
 import tempfile
 from collections.abc import Iterator
 
-from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -46,10 +46,11 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
     example = crash.example
     chosen = selection or example.selection
     here = example.source or _is_installed(chosen, registry)
+    line = exact_fingerprint(crash)
     if selection is None and not example.requirements and here:
         chosen, _, found_on = chosen.partition("==")
-        return Case(crash.data, chosen, (), crash.fingerprint, found_on)
-    return Case(crash.data, chosen, example.requirements, crash.fingerprint)
+        return Case(crash.data, chosen, (), line, found_on)
+    return Case(crash.data, chosen, example.requirements, line)
 
 
 def target_of(crash: Crash, registry: Registry) -> Found:

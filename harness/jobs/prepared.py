@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early
 from fuzzfarm.harness.children.messages import Apart, Begun, Ended, Message
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets import descriptors, masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
@@ -122,7 +122,7 @@ class Fork:
             self._code = self._prepared.poll()
             if self._code is not None and not self.pid:
                 with self._log.open("ab") as log:
-                    log.write(self._prepared.early_words())
+                    log.write(masking.current().data(self._prepared.early_words()))
         return self._code
 
     def wait(self, timeout: float | None = None) -> int:

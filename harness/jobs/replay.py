@@ -24,6 +24,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s, used_s
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.masking import mask
 
 START_LIMIT_S = 60.0
 """Wall seconds that a process has to import what it needs."""
@@ -195,7 +196,8 @@ class Replayer:
         program = self._folder / PROGRAM
         if outcome.failure is None or not program.is_file():
             return outcome
-        told = program.read_text(encoding="utf-8", errors="replace")[:MAX_PROGRAM].rstrip()
+        told = program.read_text(encoding="utf-8", errors="replace")[:MAX_PROGRAM]
+        told = mask(told, cut=len(told) == MAX_PROGRAM).rstrip()
         failure = dataclasses.replace(outcome.failure, text=f"{told}\n\n{outcome.failure.text}")
         return dataclasses.replace(outcome, failure=failure)
 

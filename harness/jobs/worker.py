@@ -20,7 +20,9 @@ from fuzzfarm.harness.children.messages import Begun, Message, from_line
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.early import CODE, variables
 from fuzzfarm.harness.failures.ends import cause_of
+from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
+from fuzzfarm.targets import masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -110,11 +112,13 @@ class Worker:
         self._messages, self._stats = Pipe(), Pipe()
         fds = (self._messages.child_fd, self._stats.child_fd)
         spec = dataclasses.replace(spec, event_fd=fds[0], stats_fd=fds[1])
+        spec = dataclasses.replace(spec, secrets=tuple(masking.current().secrets))
         self._roots = spec.sys_path
         path = self.folder / "spec.json"
         spec.write(path)
         arguments = [str(python), "-P", "-c", CODE, engine, str(path)]
-        with (self.folder / "log.txt").open("ab") as log:
+        self._log = Log(self.folder)
+        with self._log.open() as log:
             all_fds = (*fds, log.fileno())
             self._process = (
                 _Started(arguments, all_fds, requests) if begin is None else begin(path, all_fds)
@@ -170,7 +174,9 @@ class Worker:
 
     def ended(self) -> int | None:
         """Exit code, negative for a signal; None while it runs. Never blocks."""
-        return self._process.poll()
+        code = self._process.poll()
+        self._log.copy(ended=code is not None)
+        return code
 
     def send(self, number: signal.Signals) -> None:
         """Signal the process that executes: the child, or the fork that it named last."""
@@ -219,6 +225,7 @@ class Worker:
         self._process.close()
         self._messages.close()
         self._stats.close()
+        self._log.close()
 
     def nudge_if_silent(self, limit_s: float) -> None:
         """End an execution that neither uses CPU time nor ends.

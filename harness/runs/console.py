@@ -35,8 +35,6 @@ DEATHS_SHOWN: Final = 3
 """Deaths of one job's workers told in lines of their own; the rest is counted."""
 _WISHES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 """Variables by which a user may want a live view where no terminal is seen."""
-_MOVING: Final = dict.fromkeys(map(ord, "\a\b\v\f\r"))
-"""Letters that a log has no use for."""
 
 
 class Console:
@@ -113,7 +111,7 @@ class Console:
             self._screen.print(text)
         else:
             try:
-                sys.stderr.write(text.translate(_MOVING) + "\n")
+                sys.stderr.write(text + "\n")
             except OSError:  # chatter that nobody takes must not cost the run
                 descriptors.discard(sys.stderr.fileno())
 

@@ -11,6 +11,8 @@ import json
 import typing
 from typing import Any, NamedTuple
 
+from fuzzfarm.harness.runs.records import without_secrets
+
 
 class RunStarted(NamedTuple):
     """The run begins: what was asked for, and how to ask for it again."""
@@ -226,7 +228,7 @@ class Said(NamedTuple):
 
 
 def to_json(said: Said) -> str:
-    """One line of JSON, without its newline."""
+    """Return one line of JSON, without its newline and without secrets."""
     record = {
         "run": said.run,
         "time_s": round(said.time_s, 3),
@@ -234,12 +236,12 @@ def to_json(said: Said) -> str:
         "event": type(said.event).__name__,
         **said.event._asdict(),
     }
-    return json.dumps(record)
+    return without_secrets(json.dumps(record))
 
 
 def from_json(line: str) -> Said:
     """The inverse of `to_json`; ValueError when the line is not an event of this version."""
-    record: dict[str, Any] = json.loads(line)
+    record: dict[str, Any] = json.loads(without_secrets(line))
     try:
         kind = KINDS[record.pop("event")]
         run, time_s, job = record.pop("run"), record.pop("time_s"), record.pop("job")

@@ -22,7 +22,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs import again, earlier
+from fuzzfarm.harness.runs import again, earlier, leaks
 from fuzzfarm.harness.runs.events import CrashFound, CrashTold, Noticed
 from fuzzfarm.harness.runs.telling import told
 from fuzzfarm.harness.runs.trials import Suspect, Trials, Verdict
@@ -186,7 +186,7 @@ class Findings:
             self.error, crash = error, decided.ruled(crashes.of(sighting))
             is_new = not os.path.lexists(self._home.crash(crash.id))
             if is_new:
-                data = base64.b64encode(sighting.data).decode()
+                data = base64.b64encode(crash.example.shown).decode()
                 self._notice(f"{crash.id} cannot be stored; its input in base64: {data}")
             return crash, is_new
 
@@ -207,6 +207,8 @@ class Findings:
         )
         decided = self._decided(job)
         crash, new = self._record(sighting, decided)
+        for warning in leaks.warnings(crash, self._home.crash(crash.id)):
+            self._notice(warning)
         accepted = decided.acceptance(crash)
         known.unrecorded = max(known.unrecorded - 1, 0)
         known.crash, known.settled = crash.id, verdict.failed > 0

@@ -6,6 +6,7 @@ import pathlib
 from types import TracebackType
 from typing import Self
 
+from fuzzfarm.harness.crashes.scrubbing import scrub_folder
 from fuzzfarm.harness.runs.events import Said, to_json
 
 NAME = "events.jsonl"
@@ -40,5 +41,6 @@ class Journal:
         trace: TracebackType | None,
     ) -> None:
         self._file.close()
+        scrub_folder(self.path.parent, but=self.path)  # the run is over: nothing reads these again
         if self.error is not None and error is None:
             raise self.error

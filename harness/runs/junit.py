@@ -15,6 +15,8 @@ from fuzzfarm.harness.runs.events import (
     Said,
     SuiteTestFinished,
 )
+from fuzzfarm.targets.escaping import for_markup
+from fuzzfarm.targets.masking import mask
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that no XML document may hold."""
@@ -70,7 +72,7 @@ class Junit:
             suite.set("time", f"{sum(float(case.get('time', 0)) for case in cases):.3f}")
             suite.extend(cases)
         ET.indent(top, " ")
-        text = ET.tostring(top, encoding="unicode")
+        text = for_markup(ET.tostring(top, encoding="unicode"))
         self._path.parent.mkdir(parents=True, exist_ok=True)
         self._path.write_text(f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n', encoding="utf-8")
 
@@ -82,4 +84,4 @@ def _case(job: str, name: str, time_s: float) -> ET.Element:
 
 
 def _safe(text: str) -> str:
-    return _FORBIDDEN.sub("\ufffd", text)
+    return _FORBIDDEN.sub("\ufffd", mask(text))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -13,6 +14,7 @@ from rich.text import Text
 
 from fuzzfarm.harness.runs.events import Progress
 from fuzzfarm.harness.runs.summary import Heard, counted, slowest
+from fuzzfarm.targets.streams import printable, unguarded
 
 LATEST: Final = 5
 """Number of crashes that are shown, the newest ones."""
@@ -38,13 +40,19 @@ class Screen:
         self._progress = progress
         self._state = state
         self._live = Live(
-            get_renderable=self._view, console=terminal, refresh_per_second=2, transient=True
+            get_renderable=self._view,
+            console=terminal,
+            refresh_per_second=2,
+            transient=True,
+            # Redirected text would go around the guards, and rich would obey its escape sequences.
+            redirect_stdout=False,
+            redirect_stderr=False,
         )
         self._live.start()
 
     def print(self, text: str) -> None:
         """Put a line above the table."""
-        self._terminal.print(text)
+        self._terminal.print(printable(text))
 
     def close(self) -> None:
         """Give the terminal back, without the table."""
@@ -56,7 +64,7 @@ class Screen:
         latest = crashes[-LATEST:][::-1]
         head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
         rows = max(self._terminal.height - len(latest) - 6, 3)
-        lines = [Text(f"{found.crash} {found.title}") for found in latest]
+        lines = [Text(printable(f"{found.crash} {found.title}")) for found in latest]
         for line in lines:
             line.truncate(self._terminal.width, overflow="ellipsis")
         return Group(Text(head), self._table(rows), *lines)
@@ -73,10 +81,10 @@ class Screen:
         for job in jobs[:rows]:
             shown = self._progress.get(job)
             if shown is None:
-                table.add_row(job, self._state.get(job, ""))
+                table.add_row(printable(job), self._state.get(job, ""))
                 continue
             table.add_row(
-                job,
+                printable(job),
                 f"{shown.executions:,}",
                 f"{shown.executions_per_s:,.0f}",
                 str(shown.edges),
@@ -96,5 +104,8 @@ def open_screen(
     state: Mapping[str, str],
 ) -> Screen | None:
     """A live view on stderr (see `Screen`); None where the user's environment wants none."""
-    terminal = Terminal(stderr=True, highlight=False, soft_wrap=True, markup=False, emoji=False)
+    # The view needs escape sequences of its own, so it escapes foreign text itself.
+    terminal = Terminal(
+        file=unguarded(sys.stderr), highlight=False, soft_wrap=True, markup=False, emoji=False
+    )
     return Screen(terminal, passed, heard, progress, state) if terminal.is_terminal else None

@@ -47,6 +47,7 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.leaks import screened
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
 from fuzzfarm.harness.runs.running import Death, Running
@@ -286,11 +287,11 @@ class Supervisor:
         self._adopted_s = now_s
         first = {running.corpus: running for running in reversed(self._jobs) if running.started}
         for corpus, running in first.items():
-            adopted = corpus.adopt(self._places.sharing(corpus), settled=last)
+            adopted = screened(corpus, corpus.adopt(self._places.sharing(corpus), settled=last))
             for sha256, size_bytes in adopted.kept:
                 yield self._said(InputKept(sha256, size_bytes), running.job)
-            for problem in adopted.problems:
-                yield self._said(Noticed(problem), running.job)
+            self._places.problems += [(problem, running.job) for problem in adopted.problems]
+            yield from self._notices()
             if last and corpus.removed:
                 text = f"corpus made smaller: {corpus.removed} of {corpus.measured} removed"
                 yield self._said(Noticed(text), running.job)
@@ -345,8 +346,7 @@ class Supervisor:
     def _last_words(self) -> Iterator[Said]:
         for index, running in enumerate(self._jobs):
             if running.started:  # what ended before a job was refused is true as well
-                for test in running.tally.finished():
-                    yield self._said(test, running.job)
+                yield from (self._said(test, running.job) for test in running.tally.finished())
             if running.started and running.refused is None:
                 yield self._said(self._finished_job(index, running), running.job)
 

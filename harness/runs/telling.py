@@ -13,6 +13,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.kinds import OfBytes
+from fuzzfarm.targets.masking import hidden
 
 MOST_LETTERS: Final = 70
 """Letters of an input, or of a line of code, that are shown."""
@@ -46,6 +47,7 @@ def preview(data: bytes) -> str:
     >>> preview(b"a=1"), preview(b"\\xff1")
     ("'a=1'", "b'\\\\xff1'")
     """
+    data = hidden(data[: 8 * MOST_LETTERS])
     head = data[: 4 * MOST_LETTERS]
     try:
         text = head.decode("utf-8") if head == data else head.decode("utf-8", "ignore")
@@ -58,7 +60,7 @@ def preview(data: bytes) -> str:
 def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """The input as lines of text: of a test case, what it does, as its replay told."""
     if is_bytes:
-        return (preview(rows.split(crash.data)[-1]),)
+        return (preview(rows.split(crash.example.shown)[-1]),)
     program, _, rest = crash.example.failure.text.partition("\n\n")
     lines = [line for line in program.splitlines() if rest and not line.startswith("# at ")]
     return tuple(line.rstrip()[: 2 * MOST_LETTERS] for line in lines[-MOST_LINES:])
@@ -67,7 +69,7 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
 def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """Inputs that have to run before the crash's own, as lines; of test cases only their number,
     since their bytes tell a person nothing."""
-    inputs = rows.split(crash.data)[:-1]
+    inputs = rows.split(crash.example.shown)[:-1]
     if is_bytes or not inputs:
         return tuple(map(preview, inputs[-MOST_LINES:]))
     return (f"{len(inputs)} other test case{'' if len(inputs) == 1 else 's'}",)

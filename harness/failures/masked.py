@@ -1,0 +1,182 @@
+"""Masks the secrets in a failure without changing the crash ID that it stands for.
+
+An ID is a hash of the fingerprint, and a secret can influence the fingerprint or be part of it. In
+that case the IDs are computed before masking and are kept in the failure (see `Masking`).
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.failures.failure import MAX_MESSAGE, MAX_TEXT, Failure, Frame
+from fuzzfarm.harness.failures.fingerprint import crash_id, fingerprint, former
+from fuzzfarm.harness.failures.note import Masking
+from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.targets import masking
+from fuzzfarm.targets.masking import Masker
+
+_BLOB: Final = r"(@reproduce_failure\('[^']*', b')[^'\n]*"
+_CHECK: Final = bytes(8)
+"""The bytes before a sealed fingerprint, by which a wrong key is noticed."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Scope:
+    """The facts that an ID depends on in addition to the failure. A log file has none of them."""
+
+    target: str = ""
+    package: str = ""
+    own: tuple[str, ...] = ()
+
+    def id_of(self, line: str) -> str:
+        """Return the crash ID of a fingerprint."""
+        return crash_id(self.target, self.package, line)
+
+
+def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
+    """Return the failure without secrets, and with a note of those in its input `data`.
+
+    Return the same object if there is nothing to mask.
+    """
+    masker = masking.current()
+    if not masker:
+        return failure
+    note = before = failure.masking or Masking()
+    if found := masker.in_input(data):
+        note = note._replace(input_spans=masking.spans([*note.input_spans, *found]))
+        # Hypothesis prints the input as a blob, which hides a secret from us if it is compressed.
+        text = re.sub(_BLOB, rf"\g<1>{masking.MASK}", failure.text)
+        failure = failure if text == failure.text else dataclasses.replace(failure, text=text)
+    variables = _variables(failure, masker)
+    shown = _replaced(failure, masker) if variables else failure
+    if variables and (note.ids or _lines(failure, scope) != _lines(shown, scope)):
+        note = _with_ids(note, failure, shown, scope, variables)
+    return shown if note == before else dataclasses.replace(shown, masking=note)
+
+
+def line_of(failure: Failure, own: tuple[str, ...]) -> str:
+    """Return the fingerprint of a masked failure as it is stored and shown."""
+    note = failure.masking
+    return note.fingerprint if note and note.ids else fingerprint(failure, own)
+
+
+def exact_line(failure: Failure, own: tuple[str, ...]) -> str | None:
+    """Return the fingerprint that the failure had before it was masked.
+
+    Return None if it contains a secret that is not in the environment any more.
+    """
+    note = failure.masking
+    if note is None or not note.sealed:
+        return line_of(failure, own)
+    plain = _cipher(bytes.fromhex(note.sealed), note.variables, note.ids[0])
+    return plain[len(_CHECK) :].decode("utf-8", "replace") if plain.startswith(_CHECK) else None
+
+
+def shown_line(exact: str, shown: Failure, own: tuple[str, ...]) -> str:
+    """Return the fingerprint `exact` if it reveals nothing, or else that of the masked failure."""
+    line = fingerprint(shown, own)
+    public = set(re.findall(r"\w+", "\n".join([line, *_texts(shown)]).lower()))
+    is_public = public.issuperset(re.findall(r"\w+", exact.lower()))
+    return exact if is_public and masking.mask(exact) == exact else line
+
+
+def ids_of(failure: Failure, scope: Scope, split: str = "") -> tuple[str, ...]:
+    """Return the current ID of a masked failure, followed by its other IDs.
+
+    `split` is the end of the fingerprint of a part that a person has split off.
+    """
+    note = failure.masking
+    if note is None or not note.ids:
+        return tuple(scope.id_of(line + split) for line in _lines(failure, scope))
+    if not split:
+        return note.ids
+    # Without the secret, a new part gets a provisional ID. That becomes an alias later.
+    provisional = (scope.id_of(note.ids[0] + split),) if note.sealed else ()
+    if known := dict(note.part_ids).get(split):
+        return (known, *provisional)
+    exact = exact_line(failure, scope.own)
+    return provisional if exact is None else (scope.id_of(exact + split), *provisional)
+
+
+def with_part(failure: Failure, scope: Scope, split: str) -> Failure:
+    """Return the failure with the ID of a part noted, if only a secret leads to that ID."""
+    note = failure.masking
+    if note is None or not (split and note.sealed) or exact_line(failure, scope.own) is None:
+        return failure
+    known = {**dict(note.part_ids), split: ids_of(failure, scope, split)[0]}
+    note = note._replace(part_ids=tuple(sorted(known.items())))
+    return dataclasses.replace(failure, masking=note)
+
+
+def _lines(failure: Failure, scope: Scope) -> tuple[str, ...]:
+    return (fingerprint(failure, scope.own), *former(failure, scope.own))
+
+
+def _with_ids(
+    note: Masking, failure: Failure, shown: Failure, scope: Scope, variables: set[str]
+) -> Masking:
+    ids, exact = ids_of(failure, scope), exact_line(failure, scope.own)
+    line = fingerprint(shown, scope.own) if exact is None else shown_line(exact, shown, scope.own)
+    note = note._replace(ids=ids, fingerprint=line)
+    if exact in (None, line):
+        return note
+    names = tuple(sorted(variables.union(note.variables)))
+    sealed = _cipher(_CHECK + f"{exact}".encode(), names, ids[0])
+    return note._replace(variables=names, sealed=sealed.hex())
+
+
+def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
+    """Encrypt or decrypt a fingerprint with the secrets that its failure contained.
+
+    Only someone who has these secrets can read it. The ID gives each fingerprint its own key.
+    """
+    key = json.dumps([crash, *(os.environ.get(name, "") for name in variables)])
+    stream = hashlib.shake_256(key.encode()).digest(len(data))
+    return bytes(one ^ other for one, other in zip(data, stream, strict=True))
+
+
+def _texts(failure: Failure) -> Iterator[str]:
+    for link in links(failure):
+        yield from (link.type, link.about, link.message, link.text)
+        for frame in link.frames:
+            yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
+
+
+def _variables(failure: Failure, masker: Masker) -> set[str]:
+    """Return the variables whose secrets are in the failure. One search covers most failures."""
+    found = masker.find("\n".join(dict.fromkeys(_texts(failure))))
+    for link in links(failure):
+        for text, limit in ((link.message, MAX_MESSAGE), (link.text, MAX_TEXT)):
+            found += masker.find(text, cut=True) if len(text) >= limit else []
+    return {one.variable for one in found}
+
+
+def _replaced(failure: Failure, masker: Masker) -> Failure:
+    frames = {frame: _replaced_frame(frame, masker) for frame in set(failure.frames)}
+    return dataclasses.replace(
+        failure,
+        type=masker.text(failure.type),
+        about=masker.text(failure.about),
+        message=masker.text(failure.message, cut=len(failure.message) >= MAX_MESSAGE),
+        text=masker.text(failure.text, cut=len(failure.text) >= MAX_TEXT),
+        frames=tuple(frames[frame] for frame in failure.frames),
+        chain=tuple(_replaced(link, masker) for link in failure.chain),
+        members=tuple(_replaced(link, masker) for link in failure.members),
+    )
+
+
+def _replaced_frame(frame: Frame, masker: Masker) -> Frame:
+    return dataclasses.replace(
+        frame,
+        module=masker.text(frame.module),
+        function=masker.text(frame.function),
+        file=masker.text(frame.file),
+        statement=masker.text(frame.statement),
+        source=masker.text(frame.source),
+    )
