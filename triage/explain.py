@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.failures.fingerprint import fingerprint, parts
+from fuzzfarm.harness.failures.fingerprint import parts
 from fuzzfarm.harness.failures.frames import Sieve, Step, qualified_place
+from fuzzfarm.harness.failures.masked import exact_line, line_of
 from fuzzfarm.harness.failures.origin import links, origin, resolved
 from fuzzfarm.triage.text import safe
 
@@ -57,7 +58,17 @@ def explain(a: Side, b: Side) -> Explanation:
         return Explanation(a, b, ())
     mine, other = a.compared, b.compared
     known = [part for part in mine if part not in ("target", "package") or (a.id and b.id)]
-    return Explanation(a, b, tuple(part for part in known if mine[part] != other[part]))
+    differ = tuple(part for part in known if mine[part] != other[part])
+    notes = [side.failure.masking for side in (a, b)]
+    if any(
+        note and note.ids for note in notes
+    ):  # masking changed a part, which then proves nothing
+        lines = [exact_line(side.failure, side.own) for side in (a, b)]
+        if lines[0] is not None and lines[0] == lines[1]:
+            differ = tuple(part for part in differ if part in ("target", "package"))
+        elif None not in lines or (a.id and b.id):
+            differ = differ or ("masked text",)
+    return Explanation(a, b, differ)
 
 
 def to_json(explanation: Explanation) -> dict[str, Any]:
@@ -73,7 +84,7 @@ def to_json(explanation: Explanation) -> dict[str, Any]:
 def _side_record(side: Side) -> dict[str, Any]:
     return {
         "name": side.name,
-        "fingerprint": fingerprint(side.failure, side.own),
+        "fingerprint": line_of(side.failure, side.own),
         **side.compared,
         "errors": [{"type": link.type, "why": why} for link, why in _errors(side)],
         "calls": [
@@ -103,7 +114,7 @@ def lines(explanation: Explanation) -> Iterator[str]:
     for label, side in (("A", a), ("B", b)):
         yield ""
         yield f"{label}  {safe(side.name)}"
-        yield f"  {fingerprint(side.failure, side.own)}"
+        yield f"  {line_of(side.failure, side.own)}"
         told = list(_errors(side))
         for link, why in told if len(told) > 1 else ():
             yield f"  {safe(link.type)}: {why}"

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 
+from fuzzfarm.targets.escaping import without_commands
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.triage.text import safe
 
 JOINER = "\N{WORD JOINER}"
@@ -18,26 +20,28 @@ _SIGNS = frozenset("\\`*_[]|#~@!")
 
 def inline(text: str) -> str:
     """One line of text that Markdown, and HTML inside it, shows as it is."""
-    shown = safe(text).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    shown = safe(mask(text)).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     quiet = "".join(f"\\{letter}" if letter in _SIGNS else letter for letter in shown)
+    quiet = without_commands(quiet, "\\{:c}")
     return quiet.replace("://", ":\\//").replace("www.", "www\\.")  # or they become links
 
 
 def code(text: str, *, cell: bool = False) -> str:
     """One line of code, with more backticks around it than in it; `cell`: of a table, which a `|`
     would end."""
-    shown = COMMENT_START.sub(f"<!{JOINER}", safe(text))
+    shown = COMMENT_START.sub(f"<!{JOINER}", safe(mask(text)))
     if cell:
         shown = shown.replace("|", "\\x7c")
     ticks = "`" * (_longest_run(shown) + 1)
     pad = " " if shown.startswith("`") or shown.endswith("`") or not shown else ""
-    return f"{ticks}{pad}{shown}{pad}{ticks}"
+    return without_commands(f"{ticks}{pad}{shown}{pad}{ticks}")
 
 
 def fence(text: str, language: str = "text") -> str:
     """A block of code; the fence is longer than any run of backticks in it."""
-    lines = (safe(line, keep="\t") for line in re.split(r"\r\n|\r|\n", text.rstrip("\r\n")))
-    shown = COMMENT_START.sub(f"<!{JOINER}", "\n".join(lines))
+    text = mask(text).rstrip("\r\n")
+    lines = (safe(line, keep="\t") for line in re.split(r"\r\n|\r|\n", text))
+    shown = COMMENT_START.sub(f"<!{JOINER}", without_commands("\n".join(lines)))
     ticks = "`" * max(3, _longest_run(shown) + 1)
     return f"{ticks}{language}\n{shown}\n{ticks}"
 

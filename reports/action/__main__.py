@@ -9,6 +9,7 @@ from fuzzfarm.reports.action import github, say, step
 from fuzzfarm.reports.action.asked import read
 from fuzzfarm.reports.action.merge import ARTIFACT, merge
 from fuzzfarm.reports.action.publish import publish
+from fuzzfarm.targets import masking, streams
 from fuzzfarm.targets.errors import FarmError
 
 
@@ -16,6 +17,7 @@ def main(arguments: list[str]) -> int:
     """Run a step. How a hunt or gate ended is one of its outputs: later steps keep what it found,
     and fail last."""
     try:
+        masking.begin()
         asked = read(os.environ)
         if arguments == ["earlier"]:
             told = github.spare(os.environ, f"{ARTIFACT}{asked.name}")
@@ -30,12 +32,12 @@ def main(arguments: list[str]) -> int:
             told = say.outputs(asked, outcome)
             say.write(os.environ, "GITHUB_STEP_SUMMARY", say.page(asked, outcome))
     except FarmError as mistake:
-        sys.stderr.write(f"::error::{mistake}\n")
+        say.error(str(mistake))
         told = {"code": str(mistake.exit_code)}
-    lines = "".join(f"{name}={value}\n" for name, value in told.items())
-    say.write(os.environ, "GITHUB_OUTPUT", lines)
+    say.write(os.environ, "GITHUB_OUTPUT", say.assignments(told))
     return 0
 
 
 if __name__ == "__main__":
+    streams.install()
     sys.exit(main(sys.argv[1:]))

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import pathlib
+import secrets
+import sys
 from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.targets.escaping import for_terminal
+from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.streams import unguarded
 from fuzzfarm.triage.markup import fence
 
 MOST_BYTES: Final = 900_000
@@ -41,9 +46,29 @@ def page(asked: Asked, outcome: Outcome) -> str:
     """The summary as Markdown: whatever a subject said is shown as text."""
     crashes = counted(len(new_crashes(outcome)), "new crash", "es")
     title = crashes if outcome.finished else "it did not run"
-    text = outcome.told.encode()[:MOST_BYTES].decode("utf-8", "ignore")
+    text = (
+        mask(outcome.told)
+        .encode("utf-8", "backslashreplace")[:MOST_BYTES]
+        .decode("utf-8", "ignore")
+    )
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
     return "\n".join([f"### fuzzfarm, {asked.mode}: {title}", "", *corpus, fence(text), ""])
+
+
+def error(message: str) -> None:
+    """Print the workflow command for an error annotation, with the message as its data."""
+    lines = mask(message).replace("%", "%25").splitlines()
+    sys.stderr.flush()
+    unguarded(sys.stderr).write(f"::error::{'%0A'.join(map(for_terminal, lines))}\n")
+
+
+def assignments(values: Mapping[str, str]) -> str:
+    """Return the text for `GITHUB_OUTPUT`, in which no value can set another output."""
+    lines = []
+    for name, value in values.items():
+        end = secrets.token_hex(16)
+        lines.append(f"{name}={value}" if value.isprintable() else f"{name}<<{end}\n{value}\n{end}")
+    return "".join(f"{line}\n" for line in lines)
 
 
 def write(environment: Mapping[str, str], variable: str, text: str) -> None:

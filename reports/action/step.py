@@ -17,6 +17,9 @@ from typing import Final
 
 from fuzzfarm.harness.archive.place import open_place
 from fuzzfarm.harness.archive.pull import Pulled, pull
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.folder import read
+from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.outcome import SHRUNK
 from fuzzfarm.harness.runs.events import RunFinished, from_json
@@ -26,7 +29,9 @@ from fuzzfarm.reports.action import history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
+from fuzzfarm.targets import masking
 from fuzzfarm.targets.release.project import FILES
+from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 BY_US: Final = ("cache", "artifact")
 """Places of a corpus that `action.yml` itself brings and takes away."""
@@ -126,9 +131,22 @@ def keep(asked: Asked, home: Home) -> int:
         asked.kept.mkdir(parents=True, exist_ok=True)
         code, _ = follow("fuzz", "corpus", "push", _place(asked), "--home", str(home.root))
     shutil.rmtree(asked.kept / "crashes", ignore_errors=True)
-    shutil.copytree(home.crashes, asked.kept / "crashes")
+    shutil.copytree(home.crashes, asked.kept / "crashes", ignore=_with_secrets)
     history.keep(asked, home)
     return code
+
+
+def _with_secrets(folder: str, names: list[str]) -> list[str]:
+    """Return the entries of a folder of crashes that hold a secret and must not be uploaded."""
+
+    def has_secret(path: pathlib.Path) -> bool:
+        if path.is_dir():
+            crash = read(path)
+            return isinstance(crash, Crash) and crash.example.has_secret
+        is_input = path.name in (ORIGINAL, UNFINISHED.name)  # from before it was minimized
+        return is_input and bool(masking.current().in_input(path.read_bytes()))
+
+    return [name for name in names if has_secret(pathlib.Path(folder, name))]
 
 
 def _place(asked: Asked) -> str:
@@ -145,6 +163,8 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
         folder = Home(asked.shown / "home").run(name)
         folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(journal, folder)
+    for log in (asked.shown / "files").rglob("log.txt"):  # the output of apps that a suite started
+        scrub(log)
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
         path = str(asked.shown / name)
         follow("triage", "export", "--format", form, "--output", path, "--home", str(home.root))

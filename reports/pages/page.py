@@ -27,6 +27,8 @@ from fuzzfarm.reports.pages import charts, runs
 from fuzzfarm.reports.pages.bugs import URGENCY, Bug, place
 from fuzzfarm.reports.pages.facts import Facts
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.escaping import without_commands
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.targets.registry import Registry
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.github import sensitive
@@ -43,8 +45,10 @@ _FOLDER: Final = pathlib.Path(__file__).with_name("templates")
 def cut(text: str, most: int = 300) -> Markup:
     """Anybody's text as HTML of about so many letters: none of them hidden, none that turns others
     round."""
-    shown = safe(text[: most + 1], keep="\n")
-    return Markup.escape(shown if len(shown) <= most else f"{shown[:most]}…")
+    shown = safe(mask(text[: 2 * most])[: most + 1], keep="\n")
+    return Markup.escape(
+        shown if len(shown) <= most and len(text) <= 2 * most else f"{shown[:most]}…"
+    )
 
 
 _TEMPLATES: Final = jinja2.Environment(
@@ -117,7 +121,7 @@ class Page:
             self._reasons(shown),
         )
         each = ((crash, reasons.get(crash.id)) for crash in shown)
-        self._bugs = [known.get((id(it), why)) or Bug(it, why, wanted.option) for it, why in each]
+        self._bugs = [known.get((id(it), why)) or self._bug(it, why) for it, why in each]
         self._bugs.sort(key=lambda bug: (bug.rank, -bug.crash.first_s, bug.crash.id))
         self._drawn = {bug: self._drawn.get(bug) or self._draw(bug) for bug in self._bugs}
 
@@ -159,6 +163,12 @@ class Page:
             problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
         )
 
+    def _bug(self, crash: Crash, accepted: str | None) -> Bug:
+        if crash.example.has_secret:
+            example = dataclasses.replace(crash.example, data=crash.example.shown)
+            crash = dataclasses.replace(crash, example=example)
+        return Bug(crash, accepted, self._wanted.option)
+
     def _reasons(self, crashes: Sequence[Crash]) -> dict[str, str]:
         try:
             self._rulings = []
@@ -184,7 +194,7 @@ class Page:
 
 
 def _rendered(name: str, **parts: object) -> Markup:
-    return Markup(_TEMPLATES.get_template(name).render(parts))
+    return Markup(without_commands(_TEMPLATES.get_template(name).render(parts), "&#{};"))
 
 
 def _packed(items: Sequence[object], room_bytes: int) -> str:

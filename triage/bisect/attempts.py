@@ -6,15 +6,17 @@ import dataclasses
 import math
 import pathlib
 
-from fuzzfarm.harness.crashes.crash import SPLIT, Crash
+from fuzzfarm.harness.crashes.crash import SPLIT, Crash, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import crash_id, title
+from fuzzfarm.harness.failures.masked import masked
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.targets.selection import Selected
 from fuzzfarm.triage.bisect.search import Verdict
 
@@ -45,7 +47,7 @@ def attempt(home: Home, crash: Crash, selected: Selected, environment: Environme
         with replaying(home, job) as replays:
             return _judged(crash, job, replays)
     except FarmError as error:  # e.g. the adapter of today finds no such module in this version
-        return Attempt(Verdict.SKIP, str(error).partition("; see ")[0])
+        return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
 
 
 def tries_of(failed: int, tries: int) -> int:
@@ -68,18 +70,18 @@ def _judged(crash: Crash, job: Job, replays: Replayer) -> Attempt:
         other = outcome
     if other is None or other.failure is None:
         return Attempt(Verdict.GOOD)
-    said = title(other.failure, job.selected.subject.instrument)
+    said = title(masked(other.failure, crash.scope), job.selected.subject.instrument)
     for seed in _seeds(job):
         if replays.run(seed).fingerprint == other.fingerprint:
             return Attempt(Verdict.SKIP, f"the target does not fit it, seeds fail as well: {said}")
-    if _is_alike(crash.example.failure, other.failure):
+    if _is_alike(crash.example.failure, masked(other.failure, crash.scope)):
         return Attempt(Verdict.BAD, f"fails at another place: {said}")
     return Attempt(Verdict.GOOD, f"fails in another way: {said}")
 
 
 def _is_known(crash: Crash, outcome: Outcome) -> bool:
     line = outcome.fingerprint or ""
-    if line == crash.fingerprint.partition(SPLIT)[0]:
+    if line == exact_fingerprint(crash).partition(SPLIT)[0]:
         return True
     return crash_id(crash.target, crash.package, line) in (crash.id, *crash.aliases)
 

@@ -52,5 +52,8 @@ def command(
 
     path, _ = decide(store, found, accept)
     check = parse(crash.example.selection).check or crash.checks[0]
-    regressions.keep(found, check, crash.id, crash.data)
+    if crash.example.has_secret:
+        click.echo(f"{crash.id}  its input contains a secret and is not kept", err=True)
+    else:
+        regressions.keep(found, check, crash.id, crash.data)
     click.echo(f"{crash.id}  accepted: {safe(str(path))}")

@@ -10,6 +10,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.triage.explain import Side, explain, lines, to_json
@@ -50,4 +51,4 @@ def _side(name: str, home: pathlib.Path | None) -> Side:
         raise FarmError(f"{name}: {error.strerror or type(error).__name__}") from error
     if failure is None:
         raise FarmError(f"{name}: no complete traceback or native stack in it")
-    return Side(name, failure)
+    return Side(name, masked(failure, Scope()))

@@ -59,7 +59,7 @@ def command(
         return _write_tests(chosen, registry, output) or damage.exit_code()
     match form:
         case "json":
-            text = records.document(chosen)
+            text = records.document(_without_secret_inputs(chosen))
         case "sarif":
             shown, left = sarif.alerts(entries(chosen, registry), bool(crash_ids), states)
             text = sarif.document(shown, _repository(), home)
@@ -89,6 +89,14 @@ def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> lis
         others = f" ({len(found)} others)" if found else ""
         click.echo(f"no such crashes in {store.root}{others}", err=True)
     return chosen
+
+
+def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
+    """Return the crashes whose inputs may be exported, and name the others on stderr."""
+    for crash in chosen:
+        if crash.example.has_secret:
+            click.echo(f"left out, as its input contains a secret: {crash.id}", err=True)
+    return [crash for crash in chosen if not crash.example.has_secret]
 
 
 def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) -> int:

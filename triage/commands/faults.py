@@ -16,6 +16,7 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.masking import hidden
 from fuzzfarm.targets.registry import Found, Registry, discover
 from fuzzfarm.triage.faults import Hunt, Terms, hunt
 from fuzzfarm.triage.text import safe
@@ -122,7 +123,7 @@ def _json(item: Hunt) -> str:
             "wall_s": round(item.seconds, 3),
             "seconds": round(item.seconds, 3),
             "executions": item.executions,
-            "input": item.data.hex(),
+            "input": hidden(item.data).hex(),
             "program": item.program,
             "title": item.title,
             "fails_without": item.without,

@@ -10,8 +10,11 @@ import signal
 import click
 
 from fuzzfarm.harness.failures import last_words
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.tracebacks.doubts import doubt
 from fuzzfarm.triage.tracebacks.files import end
@@ -33,22 +36,33 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
         raise FarmError(f"--died {died!r}: give a signal or an exit code: SIGSEGV, 'exit 3'")
     code = 0
     for file in files:
-        name, reason = safe(os.fsencode(file).decode(errors="replace")), ""
+        name, line = safe(os.fsencode(file).decode(errors="replace")), "none"
         try:
             text = end(file)
             failure = read(text)
             if failure and (why := doubt(failure, text)):
                 click.echo(f"triage: {name}: not sure: {why}", err=True)
             failure = failure or (last_words.death(died, text) if died else None)
+            line = _line(failure, text, died) if failure else line
             reason = "" if failure else "no complete traceback or native stack"
         except OSError as error:
             failure, reason = None, error.strerror or type(error).__name__
-        # Text does not say which modules are the subject's: the innermost foreign ones count.
-        click.echo(f"{name}\t{fingerprint(failure, own=()) if failure else 'none'}")
+        click.echo(f"{name}\t{line}")
         if failure is None:
             click.echo(f"triage: {name}: {reason}", err=True)
             code = 2
     return code
+
+
+def _line(failure: Failure, text: str, died: str | None) -> str:
+    """Return the fingerprint of the failure in a log, without any secret of that log."""
+    # Text does not say which modules are the subject's: the innermost foreign ones count.
+    line, hidden = fingerprint(failure, own=()), mask(text)
+    if hidden == text:
+        return line
+    # Reading a log cuts and rewrites its messages, so the log is masked first and read again.
+    shown = read(hidden) or (last_words.death(died, hidden) if died else masked(failure, Scope()))
+    return shown_line(line, shown, own=())
 
 
 def _is_cause(died: str) -> bool:

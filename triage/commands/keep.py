@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.cases import target_of
+from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.patterns import parse
 from fuzzfarm.targets.registry import discover
 from fuzzfarm.triage.text import safe
@@ -27,7 +28,14 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     Every later run of its check replays it first, on whatever subject; so does the contract test.
     """
     store = find_home(home or default_root())
-    for crash in [crashes.load(store, item) for item in crash_ids]:
+    chosen = [crashes.load(store, item) for item in crash_ids]
+    for crash in chosen:
+        if crash.example.has_secret:
+            raise FarmError(
+                f"the input of {crash.id} contains a secret and must not go into the repository: "
+                "find the crash again with a dummy value in the variable, in a new --home"
+            )
+    for crash in chosen:
         check = parse(crash.example.selection).check or crash.checks[0]
         path = regressions.keep(target_of(crash, discover()), check, crash.id, crash.data)
         click.echo(f"{crash.id}  {len(crash.data)} bytes in {safe(str(path))}")

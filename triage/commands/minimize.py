@@ -15,6 +15,7 @@ from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.outcome import INTERRUPTED
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.masking import hidden
 from fuzzfarm.targets.registry import discover
 from fuzzfarm.triage.minimize.jobs import Options, Progress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
@@ -110,7 +111,7 @@ def _record(done: Minimized) -> dict[str, object]:
         "state": done.crash.state,
         "original_bytes": done.original_bytes,
         "size_bytes": len(result.data),
-        "input": result.data.hex(),
+        "input": hidden(result.data).hex(),
         "failed": result.failed,
         "tries": result.tries,
         "complete": result.complete,

@@ -26,7 +26,7 @@ def command(crash_id: str, home: pathlib.Path | None, as_json: bool) -> None:
     crash = load(store, crash_id)
     if as_json:
         record = to_json(crash)
-        record["input"] = crash.data.hex()
+        record["input"] = crash.example.shown.hex()
         record["trace"] = crash.example.failure.text
         record["folder"] = str(store.crash(crash.id))
         click.echo(json.dumps(record, indent=1))
@@ -71,9 +71,9 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
     yield "stack"
     yield from (f"  {safe(text, keep=chr(9))}" for text in _stack(crash))
     yield ""
-    yield "input"
-    yield from (f"  {text}" for text in hex_dump(example.data))
-    yield f"  {literal(example.data)}"
+    yield "input, with its secrets masked" if example.has_secret else "input"
+    yield from (f"  {text}" for text in hex_dump(example.shown))
+    yield f"  {literal(example.shown)}"
 
 
 def _stack(crash: Crash) -> list[str]:

@@ -7,6 +7,8 @@ import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
+from fuzzfarm.targets.escaping import for_markup
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.text import literal, replay_command, safe
 
@@ -28,7 +30,7 @@ def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
         if name != "skipped":  # the schema of Jenkins knows it for suites only
             top.set(name, value)
     ET.indent(top, " ")
-    text = ET.tostring(top, encoding="unicode")
+    text = for_markup(ET.tostring(top, encoding="unicode"))
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
 
 
@@ -75,7 +77,7 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),
         f"failed on: {crash.example.selection}",
         f"fingerprint: {crash.fingerprint}",
-        f"input: {literal(crash.data)}",
+        f"input: {literal(crash.example.shown)}",
         f"replay: {replay_command(crash, home)}",
     ]
     ET.SubElement(case, "system-out").text = _safe("\n".join(facts))
@@ -83,7 +85,7 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
 
 def _safe(text: str) -> str:
     """The text with everything that XML cannot hold, or that a reader cannot see, escaped."""
-    return safe(text, keep="\n\t")
+    return safe(mask(text), keep="\n\t")
 
 
 def _moment(time_s: float) -> str:

@@ -69,7 +69,7 @@ def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
     yield ""
     yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"
     yield ""
-    yield fence("\n".join([*hex_dump(example.data), literal(example.data)]))
+    yield fence("\n".join([*hex_dump(example.shown), literal(example.shown)]))
 
 
 def _facts(entry: Entry) -> Iterator[tuple[str, str]]:

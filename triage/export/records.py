@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.targets.escaping import for_json
 
 FORMAT: Final = 1
 """Version of the object around the crashes; each says the format of its own facts."""
@@ -15,7 +16,7 @@ FORMAT: Final = 1
 
 def document(crashes: Iterable[Crash]) -> str:
     """`{"format": 1, "crashes": […]}`, one line of ASCII for each crash."""
-    lines = [json.dumps(record(crash)) for crash in crashes]
+    lines = [for_json(json.dumps(record(crash))) for crash in crashes]
     return f'{{"format": {FORMAT}, "crashes": [\n' + ",\n".join(lines) + "\n]}\n"
 
 

@@ -14,6 +14,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.targets.escaping import for_json
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.triage.export.entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
 
@@ -42,7 +44,8 @@ def document(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | 
         _run(chunk, root, home, at if len(chunks) > 1 else None) for at, chunk in enumerate(chunks)
     ]
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": runs}
-    return json.dumps(log, separators=(",", ":")) + "\n"  # for programs, and size is limited
+    text = json.dumps(log, separators=(",", ":"))  # for programs, and size is limited
+    return for_json(text, mask if mask(text) != text else None) + "\n"
 
 
 def alerts(
@@ -250,14 +253,14 @@ def _artifact(entry: Entry) -> dict[str, Any]:
         "mimeType": "application/octet-stream",
         "hashes": {"sha-256": example.sha256},
     }
-    if example.size_bytes <= MAX_INPUT:
+    if example.size_bytes <= MAX_INPUT and not example.has_secret:
         artifact["contents"] = {"binary": base64.b64encode(example.data).decode("ascii")}
     return artifact
 
 
 def _text(text: str) -> str:
     """Text without what could harm a terminal or a page, of a length that can be read."""
-    shown = safe(text, keep="\n").replace("](", "] (")  # or it is a link
+    shown = safe(mask(text), keep="\n").replace("](", "] (")  # or it is a link
     return shown if len(shown) <= MAX_TEXT else f"{shown[: MAX_TEXT - 1]}…"
 
 

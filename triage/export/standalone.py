@@ -21,10 +21,11 @@ from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Fuzz, Subject, Suite, Wire
+from fuzzfarm.targets.masking import mask
 from fuzzfarm.targets.patterns import Pattern, parse
 from fuzzfarm.targets.registry import FARM, Found, Registry
 from fuzzfarm.targets.requirements import PROGRAM, installed
-from fuzzfarm.triage.export import apart, layout
+from fuzzfarm.triage.export import apart, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.pieces import Import, is_standard
@@ -97,7 +98,9 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     last_part = ['if __name__ == "__main__":\n    main()'] if apart.is_wanted(crash) else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
-    return source
+    if (shown := mask(source)) != source:  # the copied code spells out a secret
+        _require_python(crash, shown, shown)
+    return printable.python(shown)
 
 
 def file_name(crash: Crash) -> str:
@@ -106,6 +109,11 @@ def file_name(crash: Crash) -> str:
 
 
 def _case(crash: Crash, registry: Registry) -> _Case:
+    if crash.example.has_secret:
+        raise FarmError(
+            f"{crash.id} cannot become a test, because its input contains a secret: show it with "
+            f"'fuzz replay {crash.id}'"
+        )
     pattern = parse(crash.example.selection)
     found = registry.found.get(pattern.target)
     if found is None:

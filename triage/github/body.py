@@ -196,7 +196,7 @@ def _reliability(crash: Crash) -> str:
 def _replay(crash: Crash) -> str:
     """Commands for those who have the home that found it, and for those who have not."""
     example, lines = crash.example, [crash.replay]
-    if example.size_bytes <= MAX_ECHO_BYTES:
+    if example.size_bytes <= MAX_ECHO_BYTES and not example.has_secret:
         pins = "".join(f" --with {shlex.quote(pin)}" for pin in example.requirements)
         lines += [
             "# or, where it is not known:",
@@ -210,6 +210,8 @@ def _input(crash: Crash) -> list[str]:
     example = crash.example
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
     facts = f"{example.size_bytes} bytes{before}, sha256 {code(example.sha256)}"
+    if example.has_secret:
+        return [f"### Input\n\n{facts}; secrets are masked\n\n{fence(literal(example.shown))}"]
     whole = example.size_bytes <= MAX_BASE64_BYTES
     if not whole:
         facts += (

@@ -39,6 +39,8 @@ def reason(crash: Crash, registry: Registry) -> str:
 
     What nobody here can judge, because its target or check is unknown, is kept private too.
     """
+    if crash.example.has_secret:
+        return "its input contains a secret"
     failure = crash.example.failure
     kind = failure.type
     by_signal = kind.startswith("SIG") and kind not in HARMLESS_SIGNALS

@@ -15,6 +15,8 @@ from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.runs.journal import NAME as JOURNAL
+from fuzzfarm.harness.runs.records import without_secrets
+from fuzzfarm.targets import masking
 from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 
@@ -119,8 +121,8 @@ def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
     """Store a run's journal unless it is known; whether it was new. One that grew is replaced."""
     path = home.run(run) / JOURNAL
     try:
-        text = entry.content()
-        known = path.read_bytes() if path.exists() else b""
+        text = _masked(entry.content())
+        known = _masked(path.read_bytes()) if path.exists() else b""
     except RefusedError as error:
         return Refused(entry.label, str(error))
     if text.startswith(known) and len(text) > len(known):
@@ -130,6 +132,14 @@ def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
     if known.startswith(text):
         return False
     return Refused(entry.label, f"it is another journal of run {run} than the one that is kept")
+
+
+def _masked(journal: bytes) -> bytes:
+    """Return an event log without secrets; the version that wrote it may not have masked them."""
+    if not masking.current():
+        return journal
+    lines = journal.decode("utf-8", "surrogateescape").split("\n")
+    return "\n".join(map(without_secrets, lines)).encode("utf-8", "surrogateescape")
 
 
 def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
@@ -144,4 +154,6 @@ def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
         return Refused(entry.label, str(error))
     if hashlib.sha256(data).hexdigest() != sha256:
         return Refused(entry.label, "its content does not fit its name")
+    if found := masking.current().in_input(data):
+        return Refused(entry.label, f"it contains the value of {found[0].variable}")
     return keep(path, data)

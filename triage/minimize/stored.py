@@ -16,7 +16,14 @@ import time
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Sighting, Trial, tried
+from fuzzfarm.harness.crashes.crash import (
+    Crash,
+    Sighting,
+    Trial,
+    exact_fingerprint,
+    tried,
+    without_secrets,
+)
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
@@ -62,7 +69,7 @@ def minimize_crash(
     with tempfile.TemporaryDirectory(prefix="minimize-", dir=home.runs) as name:
         try:
             result = minimize_job(
-                job, crash.data, pathlib.Path(name), crash.fingerprint, options, save.take
+                job, crash.data, pathlib.Path(name), exact_fingerprint(crash), options, save.take
             )
         finally:
             save.flush()
@@ -113,7 +120,7 @@ def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
                 title=title(failure, example.own),
                 original_bytes=original if result.complete else example.original_bytes,
             )
-        return tried(dataclasses.replace(known, example=example), trial)
+        return tried(without_secrets(dataclasses.replace(known, example=example)), trial)
 
     return crashes.change(home, crash.id, changed)
 
