@@ -59,6 +59,8 @@ class Spec:
     """The sandbox's `Policy` as JSON; empty: the child is not confined."""
     writable: tuple[str, ...] = ()
     """Folders of the farm that this child writes to for later jobs, which it may fork."""
+    secrets: tuple[str, ...] = ()
+    """Names of the environment variables that hold secrets."""
 
     def write(self, path: pathlib.Path) -> None:
         """Store as JSON at `path`."""
