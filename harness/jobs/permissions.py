@@ -98,6 +98,9 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
     is_suite = isinstance(selected.check, Tests)
     if is_suite and here.settings.tests:
         _make_folders([_hypothesis_storage()], "the example database of Hypothesis")
+    # A variable names a folder that the user wants to be used, whether or not it exists yet.
+    variables = filter(_VARIABLE.fullmatch, permissions.write)
+    _make_folders(_paths(variables, here.folder), selected.name)
     named = [*_paths(permissions.write, here.folder), *_allowed_by_settings(here)]
     system = _system_folders() if permissions.system_folders else []
     # Any of these may lie in a temporary folder, and is not temporary for that.

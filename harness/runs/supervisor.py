@@ -32,18 +32,15 @@ from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.outcome import Broke
 from fuzzfarm.harness.runs import blocked
-from fuzzfarm.harness.runs.ending import cause_of, exit_code
-from fuzzfarm.harness.runs.estimate import chance_next_hour
+from fuzzfarm.harness.runs.ending import cause_of
 from fuzzfarm.harness.runs.events import (
     Event,
     InputKept,
-    JobFinished,
     JobReady,
     JobRefused,
     JobStarted,
     Noticed,
     Progress,
-    RunFinished,
     RunStarted,
     Said,
     WorkerDied,
@@ -52,6 +49,7 @@ from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.leaks import screened
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.results import job_finished, run_finished
 from fuzzfarm.harness.runs.running import Death, Running
 from fuzzfarm.harness.runs.trials import Trials
 
@@ -127,7 +125,7 @@ class Supervisor:
         for job, told in self._findings.told():
             yield self._said(told, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._said(self._finished(reason))
+        yield self._said(run_finished(self._places, self._findings, options, reason))
         if broke is not None:
             raise broke
 
@@ -358,53 +356,7 @@ class Supervisor:
             if running.started:  # what ended before a job was refused is true as well
                 yield from (self._said(test, running.job) for test in running.tally.finished())
             if running.started and running.refused is None:
-                yield self._said(self._finished_job(index, running), running.job)
-
-    def _finished_job(self, index: int, running: Running) -> JobFinished:
-        totals, active_s = running.totals, self._places.worked_s(index)
-        return JobFinished(
-            executions=totals.executions,
-            edges=totals.edges,
-            features=totals.features,
-            corpus=running.corpus.size(),
-            crashes=self._findings.crashes_of(running.job),
-            active_s=round(active_s, 3),
-            share=round(self._places.turns.share(index), 4),
-            slowest_s=totals.slowest_s,
-            chance_next_hour=chance_next_hour(totals.singletons, totals.sampled, active_s),
-            features_seen_once=totals.singletons,
-            sampled_executions=totals.sampled,
-            silent_exemptions=tuple(sorted(totals.silent or ())),
-            note=totals.note,
-            blocked_executions=totals.blocked,
-        )
-
-    def _finished(self, reason: str) -> RunFinished:
-        found = self._findings.found
-        steady = self._options.steady
-        certain = {
-            crash: said
-            for crash, said in found.items()
-            if (said.state == "confirmed" if steady else said.failed_again)
-        }
-        new = tuple(crash for crash, said in certain.items() if said.new)
-        back = tuple(crash for crash, said in certain.items() if said.regressed)
-        known = tuple(crash for crash, said in certain.items() if not said.accepted)
-        failing = {"new": new, "regressed": back, "known": known}
-        return RunFinished(
-            reason=reason,
-            exit_code=exit_code(
-                reason,
-                [crash for kind in self._options.fail_on for crash in failing[kind]],
-                self._jobs,
-            ),
-            new_crashes=new,
-            known_crashes=tuple(crash for crash, said in certain.items() if not said.new),
-            flaky_crashes=tuple(crash for crash in found if crash not in certain),
-            wall_s=round(self._places.passed_s(), 3),
-            regressed_crashes=back,
-            fixed_crashes=tuple(self._findings.fixed),
-        )
+                yield self._said(job_finished(self._places, index, self._findings), running.job)
 
     def _said(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
         """The event in its envelope; it happened so many seconds ago."""

@@ -45,9 +45,9 @@ def group(name: str) -> click.Group:
 
 
 def documents(root: pathlib.Path) -> list[pathlib.Path]:
-    """Every README and all documents of `.github`, wherever a tool left none of its own."""
+    """Return every README and the pages of `.github` and `docs`, but none that a tool left."""
     places = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
-    places += root.glob(".github/*.md")
+    places += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md")]
     return sorted(path for path in places if "build" not in path.parts)
 
 
