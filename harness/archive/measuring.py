@@ -7,7 +7,6 @@ import hashlib
 import json
 import pathlib
 import select
-import tempfile
 from collections.abc import Collection, Iterable
 from typing import Final
 
@@ -20,6 +19,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.outcome import Broke as BrokeError
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.own_folder import temporary_folder
 
 MOST_DEATHS: Final = 30
 """Inputs that end their process, after which a corpus is left as it is."""
@@ -50,8 +50,7 @@ def measure(
     deadly: dict[str, str] = {}
     needed = {*needed}
     while len(deadly) <= MOST_DEATHS:
-        with tempfile.TemporaryDirectory(prefix="measure-") as name:
-            scratch = pathlib.Path(name)
+        with temporary_folder("fuzzfarm-measure-") as scratch:
             spec = _spec(job, store, scratch, needed, (*passed_over, *deadly))
             verdicts, code = _hear(job, spec)
             if code == 0:

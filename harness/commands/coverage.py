@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
-import tempfile
 
 import click
 
@@ -14,6 +13,7 @@ from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.tracing import Part
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import discover
 
 TRACER = "coverage>=7.4"
@@ -46,10 +46,10 @@ def command(
     name = selections[0] if len(selections) == 1 else "selections"
     pages = (html or store.root / "coverage" / _folder(name)).absolute()
     inputs = lost = 0
-    with tempfile.TemporaryDirectory(prefix="coverage-") as scratch:
+    with temporary_folder("fuzzfarm-coverage-") as scratch:
         folders = []
         for number, job in enumerate(jobs):
-            folders.append(pathlib.Path(scratch) / str(number))
+            folders.append(scratch / str(number))
             done, died = tracing.trace(job, tracing.inputs_of(job, store), folders[-1])
             inputs, lost = inputs + done, lost + died
             click.echo(f"{job.name}: {done:,} inputs", err=True)

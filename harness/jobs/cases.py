@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import pathlib
-import tempfile
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting
@@ -14,6 +12,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import Found, Registry
 from fuzzfarm.targets.requirements import installed
 from fuzzfarm.targets.selection import select
@@ -94,8 +93,8 @@ def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -
 def replaying(home: Home, job: Job) -> Iterator[Replayer]:
     """A process that has imported the job's subject and forks for every input."""
     home.runs.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix="replay-", dir=home.runs) as name:
-        replayer = Replayer(job, pathlib.Path(name))
+    with temporary_folder("replay-", home.runs) as folder:
+        replayer = Replayer(job, folder)
         try:
             yield replayer
         finally:

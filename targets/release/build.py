@@ -9,9 +9,9 @@ import pathlib
 import shlex
 import shutil
 import sys
-import tempfile
 from typing import Final
 
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.release.installed import installed, one_python, packages, pythons
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
@@ -44,8 +44,7 @@ def _install(project: Project) -> str:
     is_home = sys.platform == "linux" or not release.elsewhere
     commands = release.commands if is_home else release.elsewhere
     for version, python in pythons(project).items():
-        with tempfile.TemporaryDirectory() as name:
-            folder = pathlib.Path(name)
+        with temporary_folder("fuzzfarm-install-") as folder:
             made = installed(project, python, folder / "environment")
             for command in commands:
                 _run_in(made, shlex.split(command), f"`{command}` ends with 0", folder)
@@ -56,8 +55,8 @@ def _install(project: Project) -> str:
 def _contents(project: Project) -> str:
     """Write what is installed with the project as an SBOM in the format of CycloneDX."""
     file = project.files("packages") / "sbom.cdx.json"
-    with tempfile.TemporaryDirectory() as name:
-        made = installed(project, one_python(project), pathlib.Path(name) / "environment")
+    with temporary_folder("fuzzfarm-install-") as folder:
+        made = installed(project, one_python(project), folder / "environment")
         words = [find_uv(), "tool", "run", "--quiet", "--from", LISTER, "cyclonedx-py"]
         options = ("--output-reproducible", "--of", "JSON", "-o", str(file))
         run([*words, "environment", *options, str(made)], "its contents can be listed")
@@ -70,8 +69,7 @@ def _tests(project: Project) -> str:
     release = project.release
     if not release.tests:
         return "left out: [tool.fuzzfarm.release] names no tests"
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
+    with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment", release.beside)
         for test in release.tests:
             source, copy = project.folder / test, folder / "checkout" / test

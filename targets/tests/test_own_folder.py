@@ -1,8 +1,12 @@
 """Tests of the temporary folders of processes."""
 
+import os
 import pathlib
+import shutil
+import signal
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -23,10 +27,9 @@ sys.stdin.read()
 
 @pytest.fixture
 def temporary(tmp_path, monkeypatch):
-    """Where temporary files belong, here and for processes that a test starts; none is new."""
+    """Where temporary files belong, here and for processes that a test starts."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    monkeypatch.setattr(module, "NEW_S", -1.0)
     return tmp_path
 
 
@@ -50,11 +53,66 @@ def test_a_folder_goes_with_its_process(temporary):
 
 
 def test_what_a_killed_process_left_goes_with_the_next_folder(temporary):
-    """That of a process which still runs stays."""
+    """It goes however new it is. That of a process which still runs stays, also when suspended."""
+    running, used = start()
+    running.send_signal(signal.SIGSTOP)
     killed, left = start("killed")
     killed.communicate()
-    running, used = start()
     assert (left / "inside").is_dir()
     own = module.own_folder(PREFIX)
+    running.send_signal(signal.SIGCONT)
     assert {*temporary.iterdir()} == {own, used}
     running.communicate()
+
+
+def test_a_sweep_removes_only_what_the_farm_made(temporary):
+    killed, left = start("killed")
+    killed.communicate()
+    copy = shutil.copytree(left, temporary / "fuzzfarm-test-saved")
+    (temporary / "fuzzfarm-test-link").symlink_to(copy)
+    # uv leaves an empty `.lock` in each environment, as earlier releases of the farm did.
+    for name, changed_s in (
+        ("fuzzfarm-venv", 0),
+        ("fuzzfarm-mariadb-abcd1234", 0),
+        ("fuzzfarm-mariadb-starting", time.time()),
+    ):
+        (temporary / name).mkdir()
+        (temporary / name / ".lock").touch()
+        os.utime(temporary / name / ".lock", (changed_s, changed_s))
+    module.sweep()
+    assert sorted(path.name.removeprefix("fuzzfarm-") for path in temporary.iterdir()) == [
+        "mariadb-starting",
+        "test-link",
+        "test-saved",
+        "venv",
+    ]
+    assert (copy / "inside").is_dir()
+
+
+HOSTILE = """
+import ctypes, os, sys
+from fuzzfarm.targets.own_folder import own_folder
+if os.geteuid() == 0:  # without its capabilities, root obeys permissions like any owner
+    header = (ctypes.c_uint32 * 2)(0x20080522, 0)
+    assert ctypes.CDLL(None).capset(header, (ctypes.c_uint32 * 6)()) == 0
+os.chdir(own_folder("fuzzfarm-test-"))
+for mode in (0o000, 0o300, 0o500):
+    os.makedirs(f"{mode}/inner")
+    os.symlink(sys.argv[1], f"{mode}/inner/link")
+    os.chmod(f"{mode}/inner", mode)
+    os.chmod(str(mode), mode)
+for _ in range(sys.getrecursionlimit() + 100):
+    os.mkdir("deeper")
+    os.chdir("deeper")
+"""
+
+
+def test_closed_and_deep_folders_go_and_the_targets_of_links_stay(temporary):
+    outside = temporary / "outside"
+    outside.mkdir()
+    (outside / "file").touch()
+    outside.chmod(0o500)
+    subprocess.run([sys.executable, "-c", HOSTILE, outside], check=True)
+    assert [*temporary.iterdir()] == [outside]
+    assert (outside / "file").exists()
+    assert outside.stat().st_mode & 0o777 == 0o500

@@ -35,7 +35,12 @@ def _listed(package: str) -> set[str]:
     here = pathlib.Path.cwd()
     environ = indexes.variables(here, [package])
     own = indexes.only(here, package)
-    addresses, links = sources(_configured(environ))
+    try:
+        addresses, links = sources(_configured(environ))
+    except subprocess.TimeoutExpired:
+        raise MissingError(
+            f"uv did not list its package indexes in {ASK_TIMEOUT_S:.0f} s: try again"
+        ) from None
     addresses = [*addresses[1:], *addresses[:1]] if own is None else [own.url]  # uv's order
     if not addresses and not links:
         raise MissingError(

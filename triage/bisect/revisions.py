@@ -10,10 +10,10 @@ import os
 import pathlib
 import shutil
 import subprocess
-import tempfile
 from collections.abc import Iterator
 
 from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.own_folder import temporary_folder
 
 GIT_TIMEOUT_S = 120.0
 _SAFE = tuple(
@@ -83,14 +83,11 @@ class Revisions:
     @contextlib.contextmanager
     def exported(self) -> Iterator[Export]:
         """A clone in a temporary folder, which goes away again."""
-        folder = pathlib.Path(tempfile.mkdtemp(prefix="fuzz-bisect-"))
-        clone = folder / "clone"
-        try:
+        with temporary_folder("fuzzfarm-bisect-") as folder:
+            clone = folder / "clone"
             arguments = ("clone", "--quiet", "--no-checkout", "--shared", "--template=")
             _git(folder, *arguments, "--", str(self._top), str(clone))
             yield Export(clone, folder, self._below)
-        finally:
-            shutil.rmtree(folder, ignore_errors=True)
 
 
 class Export:

@@ -11,7 +11,6 @@ import dataclasses
 import math
 import pathlib
 import shutil
-import tempfile
 import time
 
 from fuzzfarm.harness.crashes import rulings
@@ -23,6 +22,7 @@ from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import Registry
 from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, minimize_job
 
@@ -59,11 +59,9 @@ def minimize_crash(
     unfinished.parent.mkdir(exist_ok=True)
     save = _Save(unfinished, tell)
     home.runs.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix="minimize-", dir=home.runs) as name:
+    with temporary_folder("minimize-", home.runs) as folder:
         try:
-            result = minimize_job(
-                job, crash.data, pathlib.Path(name), crash.fingerprint, options, save.take
-            )
+            result = minimize_job(job, crash.data, folder, crash.fingerprint, options, save.take)
         finally:
             save.flush()
     if result.complete:

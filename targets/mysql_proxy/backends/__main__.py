@@ -63,16 +63,30 @@ def _lives(pid: int) -> bool:
 
 def main(descriptor: int, owner: int) -> None:
     """Answer whoever connects, until the owner has ended."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+
+    def look(*_: object) -> None:
+        if not _lives(owner):
+            _leave()
+
     keeper, listener = Keeper(), socket.socket(fileno=descriptor)
-    listener.settimeout(LOOK_S)
+    signal.signal(signal.SIGTERM, _leave)
+    # A timer also notices the owner's end while the servers start, which takes seconds.
+    signal.signal(signal.SIGALRM, look)
+    signal.setitimer(signal.ITIMER_REAL, LOOK_S, LOOK_S)
     try:
-        while _lives(owner):
+        while True:
             with contextlib.suppress(OSError), listener.accept()[0] as asker:
                 if is_ours(asker):
                     asker.sendall(json.dumps(keeper.answer()).encode())
     finally:
         keeper.stop()
+
+
+def _leave(*_: object) -> None:
+    """Exit, and let no further signal interrupt the cleanup."""
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    sys.exit()
 
 
 if __name__ == "__main__" and os.fork() == 0:  # whoever started it need not wait for its end

@@ -24,6 +24,8 @@ ROOM_BYTES: Final = 200 << 20
 """Free space that both need."""
 FULL_BYTES: Final = 8 << 20
 """Free space below which the disk counts as full: MariaDB then waits instead of failing."""
+INSTALL_S: Final = 120.0
+"""Seconds that mariadb-install-db may take."""
 _SMALL: Final = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M", "--debug-no-sync")
 _OPTIONS: Final = (
     *("--bind-address=127.0.0.1", "--skip-name-resolve", "--socket=socket", "--log-warnings=0"),
@@ -64,6 +66,9 @@ class Servers:
         except (StartError, OSError, pymysql.Error) as error:
             self.stop()
             raise MissingError(f"MariaDB does not start: {one_line(error)}") from error
+        except SystemExit:  # the keeper is ending
+            self.stop()
+            raise
 
     def trouble(self) -> str:
         """What has happened to them, as a participle; empty: nothing. MissingError when their disk
@@ -103,9 +108,7 @@ class Servers:
         self._folder.mkdir()
         (self._folder / "users.sql").write_text(_USERS.format(NAME, self.password), "ascii")
         words = [*self._words("mariadb-install-db", "primary"), "--skip-test-db", "--force"]
-        done = subprocess.run(words, capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise StartError(done.stderr or done.stdout)
+        _run_installer(words)
         shutil.copytree(self._folder / "primary", self._folder / "replica")
 
     def _start(self, role: str, *more: str) -> None:
@@ -126,3 +129,19 @@ class Servers:
             cursor = connection.cursor(pymysql.cursors.DictCursor)
             cursor.execute(statement)
             return cursor.fetchone()
+
+
+def _run_installer(words: list[str]) -> None:
+    """Run mariadb-install-db, and raise StartError if it fails or takes too long."""
+    with subprocess.Popen(
+        words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, process_group=0
+    ) as process:
+        try:
+            stdout, stderr = process.communicate(timeout=INSTALL_S)
+        except subprocess.TimeoutExpired:
+            raise StartError(f"mariadb-install-db took more than {INSTALL_S:.0f} s") from None
+        finally:
+            if process.returncode is None:
+                os.killpg(process.pid, signal.SIGKILL)  # the script has started a server
+    if process.returncode:
+        raise StartError(stderr or stdout)

@@ -18,7 +18,11 @@ from fuzzfarm.targets.world.process import python_variables
 
 OWNER: Final = "FUZZ_COMMAND_PID"
 """Environment variable of the farm's children: the id of the process of the command."""
+SHARED_TMP: Final = "FUZZ_SHARED_TMP"
+"""Environment variable that names a folder which all workers of a command may write to."""
 TRIES: Final = 5
+ANSWER_S: Final = 600.0
+"""Seconds that the keeper has to answer, which is more than its own deadlines add up to."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -41,11 +45,16 @@ def backends() -> Backends:
         try:
             with socket.socket(socket.AF_UNIX) as keeper:
                 keeper.connect(name)
+                keeper.settimeout(ANSWER_S)
                 with keeper.makefile("rb") as said:
                     answer = json.loads(said.read() if is_ours(keeper) else b"")
         except (ConnectionError, ValueError):
             _start(name, owner)
             continue
+        except TimeoutError:
+            raise MissingError(
+                f"the process that keeps MariaDB did not answer in {ANSWER_S:.0f} s; run it again"
+            ) from None
         if isinstance(answer, str):
             raise MissingError(answer)
         return Backends(**answer)
@@ -66,12 +75,15 @@ def _start(name: str, owner: str) -> None:
             time.sleep(0.2)
             return
         listener.listen()
+        # The keeper outlives this worker, so it must not depend on the worker's private folders.
+        shared = {"TMPDIR": folder} if (folder := os.environ.get(SHARED_TMP)) else {}
         subprocess.run(
             [sys.executable, "-P", "-m", str(__package__), str(listener.fileno()), owner],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            env={**os.environ, **python_variables()},
+            env={**os.environ, **python_variables(), **shared},
+            cwd="/",
             pass_fds=[listener.fileno()],
             start_new_session=True,
             check=False,

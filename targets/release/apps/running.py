@@ -12,13 +12,13 @@ import shutil
 import socket
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.release.apps import keeper
 from fuzzfarm.targets.release.apps.browser import HOST
 from fuzzfarm.targets.release.apps.settings import TABLE, App
@@ -38,7 +38,8 @@ class Running:
         self.port = free_port()
         self._app = app
         self._program = ""
-        self._scratch = tempfile.mkdtemp(prefix=f"fuzzfarm-{app.name}-")
+        self._folders = contextlib.ExitStack()
+        self._scratch = str(self._folders.enter_context(temporary_folder(f"fuzzfarm-{app.name}-")))
         self._printed = kept / "log.txt"
         own = [pathlib.Path(self._told(name)) for name in app.logs]
         self._logs = [self._printed, *(project.folder / path for path in own)]
@@ -74,7 +75,8 @@ class Running:
             if pipe is not None:
                 with contextlib.suppress(OSError):  # the keeper is gone
                     pipe.close()
-        self._keeper.wait(2 * keeper.KILL_S)
+        with self._folders:
+            self._keeper.wait(2 * keeper.KILL_S)
 
     def ended(self, patience_s: float = 0.0) -> int | None:
         """The exit code of what was ordered last; None: it still runs after so many seconds.

@@ -1,0 +1,28 @@
+"""The process that keeps MariaDB uses the shared folder, and ends with its command at any time."""
+
+import os
+import subprocess
+import sys
+
+KILLED_DURING_THE_START = """
+import glob, os, threading
+from fuzzfarm.targets.mysql_proxy.backends.shared import backends
+asking = threading.Thread(target=backends)
+asking.start()
+while not glob.glob(os.environ["FUZZ_SHARED_TMP"] + "/fuzzfarm-mariadb-*/data/primary"):
+    assert asking.is_alive()
+    asking.join(0.01)
+os.kill(os.getpid(), 9)
+"""
+
+
+def test_a_command_that_is_killed_while_the_servers_start_leaves_nothing(servers, tmp_path):
+    private, shared = tmp_path / "private", tmp_path / "shared"
+    private.mkdir()
+    shared.mkdir()
+    variables = {**os.environ, "TMPDIR": str(private), "FUZZ_SHARED_TMP": str(shared)}
+    command = [sys.executable, "-c", KILLED_DURING_THE_START]
+    assert subprocess.run(command, env=variables, timeout=300, check=False).returncode == -9
+    gone = 'while [ -n "$(ls -A)" ]; do sleep 0.05; done'
+    subprocess.run(["sh", "-c", gone], cwd=shared, timeout=300, check=True)
+    assert [*private.iterdir()] == []
