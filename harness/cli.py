@@ -1,20 +1,32 @@
-"""The program `fuzz`: what begins before its command line is read."""
+"""The entry point of `fuzz`: the steps that come before its command line is read."""
 
 from __future__ import annotations
 
 import sys
 
-from fuzzfarm.harness import early
+from fuzzfarm.harness import signals
+
+SUMMARIZED = ("run", "gate", "nightly")
+"""Commands that print a summary however early they are interrupted."""
 
 
 def main() -> int:
-    """Entry point of `fuzz`: returns the exit code."""
-    if sys.argv[1:2] == ["run"]:
-        early.begin()
-    from fuzzfarm.harness.children import start
+    """Run `fuzz` and return its exit code."""
+    return signals.run(_main, held=any(verb in SUMMARIZED for verb in sys.argv[1:2]))
 
-    start.begin()
-    from fuzzfarm.harness import outcome
-    from fuzzfarm.harness.commands import fuzz
 
-    return outcome.run(fuzz)
+def _main() -> int:
+    from fuzzfarm.harness import early
+
+    try:
+        if sys.argv[1:2] == ["run"]:
+            early.begin()
+        from fuzzfarm.harness.children import start
+
+        start.begin()
+        from fuzzfarm.harness import outcome
+        from fuzzfarm.harness.commands import fuzz
+
+        return outcome.run(fuzz)
+    finally:
+        early.end()

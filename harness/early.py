@@ -32,6 +32,16 @@ def begin() -> None:
     first.append(start(sys.executable))
 
 
+def end() -> None:
+    """Kill that process if no run has taken it over."""
+    while first:
+        pid, control, log_fd = first.pop()
+        os.killpg(pid, 9)  # SIGKILL; `signal` takes long to import
+        os.waitpid(pid, 0)
+        control.close()
+        os.close(log_fd)
+
+
 def start(python: str) -> Started:
     """A process of this interpreter that has no job yet, the leader of its own process group."""
     ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)

@@ -70,6 +70,8 @@ class Run:
     notices: dict[str, int] = dataclasses.field(default_factory=dict)
     """Notices, each with how often it was said."""
     problems: list[str] = dataclasses.field(default_factory=list)
+    renamed: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The current ID of each crash that the event log calls by another ID; see `aliases`."""
 
     @property
     def wall_s(self) -> float:

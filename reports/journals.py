@@ -24,6 +24,8 @@ def read(home: Home, name: str | None) -> Run:
             f"no run in {home.root}: `fuzz run` makes one; choose another home with --home DIR"
         )
     chosen = _latest(found) if name is None else _named(found, name)
+    if not found[chosen].is_file():  # a pipe would be waited for
+        raise FarmError(f"{found[chosen]} cannot be read: it is not a regular file")
     try:
         with found[chosen].open("rb") as lines:
             return fold(chosen, lines)
@@ -62,6 +64,8 @@ def _latest(journals: dict[str, pathlib.Path]) -> str:
 
 def _began_s(journal: pathlib.Path) -> float:
     """When the run began by its own word, or else by the file's date."""
+    if not journal.is_file():
+        return 0.0
     try:
         with journal.open("rb") as lines:
             return float(from_json(lines.readline().decode("utf-8")).time_s)

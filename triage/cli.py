@@ -1,26 +1,29 @@
-"""The `triage` command: what was found, kept and known of crashes."""
+"""The entry point of `triage`, which handles signals before it imports the commands."""
 
 from __future__ import annotations
 
-import click
-
-from fuzzfarm.harness import outcome
-from fuzzfarm.harness.children import start
-from fuzzfarm.harness.verbs import Verbs
-
-VERBS = (
-    *("list", "show", "fingerprint", "explain", "verify", "minimize", "bisect"),
-    *("keep", "accept", "merge", "split", "export", "import", "file"),
-)
-
-
-@click.group(name="triage", cls=Verbs, package="fuzzfarm.triage.commands", verbs=VERBS)
-@click.version_option(package_name="fuzzfarm")
-def triage() -> None:
-    """Understand the crashes that runs have found, and decide what becomes of them."""
+from fuzzfarm.harness import signals
 
 
 def main() -> int:
-    """Entry point of `triage`: returns the exit code."""
+    """Run `triage` and return its exit code."""
+    return signals.run(_main)
+
+
+def _main() -> int:
+    from fuzzfarm.harness.children import start
+
     start.begin()
+    from fuzzfarm.harness import outcome
+    from fuzzfarm.triage.verbs import triage
+
     return outcome.run(triage)
+
+
+def __getattr__(name: str) -> object:
+    """Import the click group `triage` on first use."""
+    if name != "triage":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from fuzzfarm.triage.verbs import triage
+
+    return triage

@@ -170,7 +170,7 @@ class Intake:
         for key, said in self._said.items():
             place = Claims(claims(self._home, key))
             place.prepare()
-            with place.locked():
+            with place.locked_if_free():
                 for ledger, told in said.items():
                     verdicts = {
                         name: CLAIMED if letter == CLAIMED_LETTER else letter

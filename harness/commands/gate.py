@@ -7,12 +7,13 @@ import os
 import pathlib
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.run import carry_out, selected, sinks
 from fuzzfarm.harness.durations import MINUTES, Typed
 from fuzzfarm.harness.gate.changes import Changes, changes
@@ -20,6 +21,7 @@ from fuzzfarm.harness.gate.state import working_home
 from fuzzfarm.harness.gate.touched import Choice, choose, name_of
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Tests
@@ -52,6 +54,10 @@ class _Asked:
     junit: pathlib.Path | None
 
 
+def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]]:
+    return sinks(as_json, junit, _console)
+
+
 @click.command("gate")
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
@@ -65,6 +71,7 @@ class _Asked:
 @click.option("--home", type=pathlib.Path, help="Whose corpus and crashes are known.")
 @click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
+@summarized(_sinks)
 def command(**given: Any) -> int:
     """Check a change: the same files give the same verdict, on any machine.
 
@@ -96,7 +103,7 @@ def command(**given: Any) -> int:
             steady=True,
             resting=_resting(jobs, choices),
         )
-        listeners = sinks(asked.as_json, asked.junit, _console)
+        listeners = _sinks(asked.as_json, asked.junit)
         return carry_out(store, jobs, options, listeners, _told(change, choices))
 
 

@@ -8,21 +8,22 @@ import pathlib
 import secrets
 import shlex
 import shutil
-import signal
 import sys
-import time
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness import completion, signals
 from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.durations import MINUTES, SECONDS, Typed
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.runs.options import ENDLESS_S, Options, Stop
+from fuzzfarm.harness.runs.listeners import Listeners, Sink
+from fuzzfarm.harness.runs.options import ENDLESS_S, Options, Stop, new_name
 from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.usage import in_use
 from fuzzfarm.targets import attached
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Suite
@@ -48,6 +49,15 @@ LEAST_S = 3.0
 """Less than this is over before a worker has imported its subject."""
 
 
+def sinks(
+    as_json: bool, junit: pathlib.Path | None, console: Callable[[], Sink] | None = None
+) -> list[Callable[[], Sink]]:
+    """What makes the listeners that were asked for; `console`: that for people, if not the usual
+    one."""
+    makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or _console]
+    return makers if junit is None else [*makers, lambda: _junit(junit)]
+
+
 @click.command("run")
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
@@ -69,6 +79,7 @@ LEAST_S = 3.0
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+@summarized(sinks)
 def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     selections: tuple[str, ...],
     suites: tuple[str, ...],
@@ -116,7 +127,7 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     _must_be_allowed(jobs, yes)
     suites_only = all(isinstance(job.selected.check, Suite) for job in jobs)
     options = Options(
-        run=f"{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{secrets.token_hex(3)}",
+        run=new_name(),
         selections=selections,
         budget_s=_budget_s(minutes, seconds, endless=executions is not None or suites_only),
         seed=number,
@@ -131,15 +142,6 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     return carry_out(store, jobs, options, sinks(as_json, junit) + _metrics(metrics_port))
 
 
-def sinks(
-    as_json: bool, junit: pathlib.Path | None, console: Callable[[], Sink] | None = None
-) -> list[Callable[[], Sink]]:
-    """What makes the listeners that were asked for; `console`: that for people, if not the usual
-    one."""
-    makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or _console]
-    return makers if junit is None else [*makers, lambda: _junit(junit)]
-
-
 def carry_out(
     store: Home,
     jobs: Sequence[Job],
@@ -152,8 +154,30 @@ def carry_out(
     They hear what was `told` before right behind the run's begin.
     """
     stop = Stop()
-    _stop_on_signals(stop)
-    places = Places(store, jobs, options)
+    signals.hold()
+    signals.notify(stop.request)
+    try:
+        with in_use(store.run(options.run)):
+            places = Places(store, jobs, options)
+            code = _supervise(store, places, options, stop, listeners, told)
+        from fuzzfarm.targets import own_folder
+
+        own_folder.sweep()  # only now, so that it does not delay the start
+        bytecode.prune()
+    except KeyboardInterrupt:  # the user insisted, and does not wait for a summary
+        return signals.INTERRUPTED
+    return code
+
+
+def _supervise(
+    store: Home,
+    places: Places,
+    options: Options,
+    stop: Stop,
+    listeners: Sequence[Callable[[], Sink]],
+    told: Sequence[Event],
+) -> int:
+    """Pass the events of a run to its event log and its listeners, and return the exit code."""
     # What judges and tells takes long to import; by now, workers import their subjects beside it.
     from fuzzfarm.harness.crashes.store import require_known
     from fuzzfarm.harness.runs.journal import Journal
@@ -167,15 +191,15 @@ def carry_out(
         raise
     code = 0
     with Journal(store.run(options.run)) as journal:
-        heard: list[Sink] = [journal, *(make() for make in listeners)]
+        heard = Listeners((make() for make in listeners), stop)
         for number, said in enumerate(Supervisor(store, places, options, stop).events()):
             first = [said._replace(event=event) for event in told] if number == 0 else []
             for one in (said, *first):
-                for sink in heard:
-                    sink.hear(one)
+                journal.hear(one)
+                heard.hear(one)
             stop.error = journal.error
             code = getattr(said.event, "exit_code", code)
-    bytecode.prune()
+    heard.close()
     return code
 
 
@@ -244,13 +268,6 @@ def _console() -> Console:
     return Console()
 
 
-class Sink(Protocol):
-    """What listens to a run."""
-
-    def hear(self, said: Said) -> None:
-        """Take one event."""
-
-
 class _JsonLines:
     def hear(self, said: Said) -> None:
         """Print one event."""
@@ -296,21 +313,3 @@ def _seed(text: str | None) -> int:
     if text.isdecimal() and len(text) < 10:
         return int(text)
     return int.from_bytes(hashlib.sha256(text.encode()).digest()[:4], "little") >> 1
-
-
-def _stop_on_signals(stop: Stop) -> None:
-    """Ctrl-C or SIGTERM ends the run in order, within two seconds; the third one at once.
-
-    An impatient second one must not cost what the end in order still writes.
-    """
-    asked = 0
-
-    def ask(_number: int, _frame: object) -> None:
-        nonlocal asked
-        asked += 1
-        if asked > 2:
-            raise KeyboardInterrupt
-        stop.requested = True
-
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, ask)

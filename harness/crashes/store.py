@@ -5,15 +5,13 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import difflib
-import fcntl
 import os
 import pathlib
 import re
 import shutil
-import time
 from collections.abc import Callable, Collection, Iterator
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import pending, rulings, store_lock
 from fuzzfarm.harness.crashes.crash import (
     STATES,
     Crash,
@@ -28,7 +26,6 @@ from fuzzfarm.harness.crashes.crash import (
 )
 from fuzzfarm.harness.crashes.folder import (
     Problem,
-    create,
     failed_on,
     is_newer,
     is_of_today,
@@ -49,6 +46,7 @@ __all__ = [
     "Sighting",
     "Trial",
     "absorb",
+    "add",
     "advice",
     "bring_up_to_date",
     "change",
@@ -64,9 +62,6 @@ __all__ = [
     "tried",
 ]
 
-LOCK_TIMEOUT_S = 30.0
-"""How long another process may hold the store."""
-
 
 def record(
     home: Home,
@@ -76,19 +71,42 @@ def record(
 ) -> tuple[Crash, bool]:
     """Store a sighting; returns the crash as now known, and whether it was unknown before.
 
-    Safe beside other processes. A folder that cannot be read stays, and `tell` gets a line on it.
+    Safe beside other processes, also suspended ones. A folder that cannot be read stays, and `tell`
+    gets a line on it.
     """
     latest = decided.ruled(of(sighting))
-    with _locked(home):
-        _bring_up_to_date(home)
+    with store_lock.if_free(home) as blocker:
+        if blocker:
+            tell(f"{blocker} has the lock of {home.crashes}; crashes are stored without it")
+            before = pending.known(home, (latest.id, *latest.aliases))
+            return pending.add(home, _counted(latest, before), before), before is None
+        _catch_up(home)
         known = read(home.crash(latest.id)) or _adopted(home, latest)
         if isinstance(known, Problem):
             tell(f"{known}; {advice(home)}")
-        ((run, ours),) = latest.runs.items()
-        if isinstance(known, Crash) and (seen := known.runs.get(run)) is not None:
-            total = dataclasses.replace(ours, count=seen.count + sighting.count)
-            latest = dataclasses.replace(latest, runs={run: total})
-        return _joined(home, latest, known), known is None
+        crash = _joined(home, _counted(latest, known), known)
+        _merge_pending(home)  # in case this process was suspended while it had the lock
+        return crash, known is None
+
+
+def _counted(latest: Crash, known: Crash | Problem | None) -> Crash:
+    """Return the crash of one sighting, with the earlier sightings of its run counted in."""
+    ((run, ours),) = latest.runs.items()
+    if not isinstance(known, Crash) or run not in known.runs:
+        return latest
+    total = dataclasses.replace(ours, count=known.runs[run].count + ours.count)
+    return dataclasses.replace(latest, runs={run: total})
+
+
+def add(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
+    """Add facts to a stored crash like `change`, but also while another process keeps the lock."""
+    with store_lock.if_free(home) as blocker:
+        if not blocker:
+            return _changed(home, crash, how)
+        known = pending.known(home, (crash,))
+        if not isinstance(known, Crash):
+            raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
+        return pending.add(home, how(known), known)
 
 
 def advice(home: Home) -> str:
@@ -122,15 +140,15 @@ def absorb(home: Home, crash: Crash) -> tuple[Crash, bool]:
 def join(home: Home, crash: Crash) -> tuple[Crash, Crash | Problem | None]:
     """Store a crash of another home, as `absorb` does; returns it as now known, and what was stored
     before."""
-    with _locked(home):
-        _bring_up_to_date(home)
+    with store_lock.writing(home):
+        _catch_up(home)
         known = read(home.crash(crash.id))
         return _joined(home, crash, known), known
 
 
 def bring_up_to_date(home: Home) -> None:
     """Give the names of today also to crashes that were copied in by hand from an older home."""
-    with _locked(home):
+    with store_lock.writing(home):
         _bring_up_to_date(home, again=True)
 
 
@@ -140,26 +158,15 @@ def change(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
     `how` adds facts; when it changes the id, what is known under the new one is merged in.
     FarmError when the crash is not stored or cannot be read.
     """
-    with _locked(home):
-        _bring_up_to_date(home)
-        known = read(home.crash(crash))
-        if known is None:  # copied in by hand from an older farm's home?
-            _bring_up_to_date(home, again=True)
-            known = read(home.crash(crash))
-        if not isinstance(known, Crash):
-            raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
-        changed = how(known)
-        if changed.id != known.id:
-            return _renamed(home, known.id, changed)
-        update(home, known, changed)
-        return changed
+    with store_lock.writing(home):
+        return _changed(home, crash, how)
 
 
 def place(home: Home, crash: str) -> pathlib.Path:
     """Folder of a stored crash, for what commands keep beside it. Crashes that an older farm named
     have the names of today from then on."""
-    with _locked(home):
-        _bring_up_to_date(home)
+    with store_lock.writing(home):
+        _catch_up(home)
         if not home.crash(crash).exists():  # copied in by hand from an older farm's home?
             _bring_up_to_date(home, again=True)
     return home.crash(crash)
@@ -167,7 +174,7 @@ def place(home: Home, crash: str) -> pathlib.Path:
 
 def copy(home: Home, folder: pathlib.Path) -> None:
     """Copy all crashes to a new `folder`; runs that record wait meanwhile."""
-    with _locked(home, shared=True):
+    with store_lock.reading(home):
         shutil.copytree(home.crashes, folder)
 
 
@@ -179,8 +186,9 @@ def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
     """
     found: dict[str, Crash] = {}
     problems: list[Problem] = []
+    waiting = pending.crashes(home)
     for crash in _ids(home):
-        with _locked(home, shared=True):
+        with store_lock.reading(home):
             folder = home.crash(crash)
             one = read(folder) if not on or failed_on(folder, on) else None
         if isinstance(one, Problem):
@@ -188,6 +196,9 @@ def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
             problems.append(one)
         elif one is not None:  # else it is not wanted, or was removed meanwhile
             found[one.id] = merge(found[one.id], one) if one.id in found else one
+    for later in waiting:
+        if later.id in found:
+            found[later.id] = merge(found[later.id], later)
     items: list[Crash | Problem] = [*found.values(), *problems]
     yield from sorted(items, key=lambda item: item.id)
 
@@ -202,8 +213,8 @@ def load(home: Home, prefix: str) -> Crash:
     known = _ids(home)
     found = [crash for crash in known if crash.startswith(start)] if digits else []
     if len(found) == 1 or start in found:
-        with _locked(home, shared=True):
-            only = read(home.crash(start if start in found else found[0]))
+        with store_lock.reading(home):
+            only = pending.known(home, (start if start in found else found[0],))
         if isinstance(only, Problem):
             raise FarmError(str(only))
         if only is not None and only.id in found:
@@ -244,6 +255,21 @@ def _ids(home: Home) -> list[str]:
 # With the lock held
 
 
+def _changed(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
+    _catch_up(home)
+    known = read(home.crash(crash))
+    if known is None:  # copied in by hand from an older farm's home?
+        _bring_up_to_date(home, again=True)
+        known = read(home.crash(crash))
+    if not isinstance(known, Crash):
+        raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
+    changed = how(known)
+    if changed.id != known.id:
+        return _renamed(home, known.id, changed)
+    update(home, known, changed)
+    return changed
+
+
 def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
     """Add a crash to what is known of it, which was just read."""
     if isinstance(known, Problem):
@@ -251,8 +277,9 @@ def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
         aside = Home(home.set_aside)
         return _joined(aside, crash, read(aside.crash(crash.id)))
     if not isinstance(known, Crash):
-        create(home, crash)
-        return crash
+        if pending.created(home, crash):
+            return crash
+        return _joined(home, crash, read(home.crash(crash.id)))
     merged = merge(known, crash)
     update(home, known, merged)
     return merged
@@ -310,36 +337,12 @@ def _bring_up_to_date(home: Home, *, again: bool = False) -> None:
     write_atomic(mark, str(VERSION).encode())
 
 
-@contextlib.contextmanager
-def _locked(home: Home, shared: bool = False) -> Iterator[None]:
-    """Alone in the store, or among readers; readers of a home that cannot be written go without."""
-    path = home.crashes / ".lock"
-    try:
-        if not shared:
-            home.crashes.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(path, os.O_RDONLY if shared else os.O_RDWR | os.O_CREAT, 0o666)
-    except OSError:
-        if not shared:
-            raise
-        yield
-        return
-    try:
-        _wait_for(descriptor, fcntl.LOCK_SH if shared else fcntl.LOCK_EX, path)
-        yield
-    finally:
-        os.close(descriptor)
+def _catch_up(home: Home) -> None:
+    """Do what has to precede any change: rename older crashes, and merge pending facts."""
+    _bring_up_to_date(home)
+    _merge_pending(home)
 
 
-def _wait_for(descriptor: int, operation: int, path: pathlib.Path) -> None:
-    deadline = time.monotonic() + LOCK_TIMEOUT_S
-    while True:
-        try:
-            fcntl.flock(descriptor, operation | fcntl.LOCK_NB)
-        except BlockingIOError:
-            if time.monotonic() > deadline:
-                raise FarmError(
-                    f"{path} was held by another process for {LOCK_TIMEOUT_S:.0f} s"
-                ) from None
-            time.sleep(0.005)
-        else:
-            return
+def _merge_pending(home: Home) -> None:
+    for crash in pending.take(home):
+        _joined(home, crash, read(home.crash(crash.id)) or _adopted(home, crash))

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import pathlib
 import shutil
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.harness import locks
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import Home, open_home, unwritable
 from fuzzfarm.targets.errors import FarmError
@@ -35,13 +35,11 @@ def working_home(home: Home) -> Iterator[Home]:
     except OSError as error:
         raise unwritable(root, error) from error
     try:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not locks.acquire(lock, 0.0):
             raise FarmError(
-                f"another fuzz gate works on {home.root}: wait for its end, or give this one a "
-                "home of its own with --home DIR"
-            ) from None
+                f"another fuzz gate works on {home.root}: wait for {locks.holder(lock)} to end, "
+                "or give this gate a home of its own with --home DIR"
+            )
         own = open_home(root)  # only now: it makes folders that another gate may be removing
         _renew(home, own)
         yield own

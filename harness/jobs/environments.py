@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import fcntl
+import errno
 import hashlib
 import importlib.metadata
 import importlib.util
@@ -21,8 +21,7 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from packaging.requirements import InvalidRequirement, Requirement
@@ -30,11 +29,12 @@ from packaging.specifiers import InvalidSpecifier, SpecifierSet
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.children.bytecode import BRING
-from fuzzfarm.harness.jobs import indexes
+from fuzzfarm.harness.jobs import environment_locks, indexes
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets import requirements
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.kinds import Subject
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.selection import same_package
 from fuzzfarm.targets.uv_program import find_uv
 
@@ -47,9 +47,13 @@ BROUGHT = (
 VENV_TIMEOUT_S = 60.0
 INSTALL_TIMEOUT_S = 600.0
 """An old release without a wheel is compiled."""
-LOCK_TIMEOUT_S = VENV_TIMEOUT_S + INSTALL_TIMEOUT_S + 30.0
+MAKING = ".making-"
+"""Start of the names of the folders in which environments are built."""
 MADE = "made.json"
-"""Written last into an environment: what it holds; without it, it is half-made."""
+"""Written last into an environment: what it holds; without it, it is half-made.
+
+Its modification time is the last time that the environment was used.
+"""
 _NEXT_CAUSE = re.compile(r"\s*(×|├─▶|╰─▶|error:|cause:|Caused by:)")
 MAX_REASON = 400
 """Characters of uv's reason that fit into one line."""
@@ -93,17 +97,25 @@ class Recipe:
 def keep(folder: pathlib.Path, recipe: Recipe, brings: tuple[pathlib.Path, ...]) -> Environment:
     """The environment in `folder`, made by the recipe unless it was made by the same before."""
     record = {"requirements": list(recipe.known), "python": sys.version, "package": recipe.package}
-    made = _made(folder, record)
+    created = False
+    made = _used(folder, record)
     if made is None:
         folder.parent.mkdir(parents=True, exist_ok=True)
-        with _locked(folder.with_name(f".{folder.name}.lock")):
-            made = _made(folder, record)  # another process may have been faster
+        with environment_locks.building(folder):
+            made = _used(folder, record)  # another process may have been faster
             if made is None:
-                installed = _make(folder, record, recipe)
-                _bring(folder / BRING, brings)
-                return Environment(_python(folder), installed, created=True)
+                created, made = True, {"version": _make(folder, record, recipe)}
     _bring(folder / BRING, brings)
-    return Environment(_python(folder), made["version"])
+    return Environment(_python(folder), made["version"], created=created)
+
+
+def _used(folder: pathlib.Path, record: dict[str, Any]) -> dict[str, Any] | None:
+    """Mark a finished environment as in use, and return what it holds; None if there is none."""
+    made = _made(folder, record) if environment_locks.use(folder) else None
+    if made is not None:
+        with contextlib.suppress(OSError):  # another user's environment can be used all the same
+            os.utime(folder / MADE)
+    return made
 
 
 def wanted_requirements(
@@ -173,10 +185,10 @@ def _pins(subject: Subject, version: str | None) -> tuple[str, ...]:
 def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str | None:
     """Make the environment aside and move it into place; the installed version of the subject."""
     for remains in folder.parent.glob(f"{folder.name}.making-*"):
-        shutil.rmtree(remains, ignore_errors=True)  # we hold the lock: nobody is working on it
-    making = folder.with_name(f"{folder.name}.making-{os.getpid()}")
+        shutil.rmtree(remains, ignore_errors=True)  # left by a killed run of an earlier release
     wanted = list(recipe.install)
-    try:
+    with temporary_folder(MAKING, folder.parent) as scratch:
+        making = scratch / "new"
         uv = find_uv()
         base = [uv, "venv", "--quiet", "--no-project", "--relocatable", "--python", sys.executable]
         _run([*base, str(making)], VENV_TIMEOUT_S, wanted)
@@ -193,13 +205,24 @@ def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str |
         version = _installed_version(site_packages, recipe.package)
         _must_be_wanted(recipe, version)
         (making / MADE).write_text(json.dumps({**record, "version": version}), encoding="utf-8")
-        if folder.exists():  # half-made, or made for another Python
-            folder.rename(aside := folder.with_name(f"{folder.name}.making-old-{os.getpid()}"))
-            shutil.rmtree(aside, ignore_errors=True)
-        making.rename(folder)
-    finally:
-        shutil.rmtree(making, ignore_errors=True)
+        environment_locks.use(making)
+        if not _moved(making, folder) and _used(folder, record) is None:
+            # What is there is half-made, or was made for another Python.
+            with contextlib.suppress(FileNotFoundError):
+                folder.rename(scratch / "old")
+            making.rename(folder)
     return version
+
+
+def _moved(making: pathlib.Path, folder: pathlib.Path) -> bool:
+    """Move a new environment into place, and return False if something else is there."""
+    try:
+        making.rename(folder)
+    except OSError as error:
+        if error.errno not in (errno.ENOTEMPTY, errno.EEXIST, errno.ENOTDIR):
+            raise
+        return False
+    return True
 
 
 def _made(folder: pathlib.Path, record: dict[str, Any]) -> dict[str, Any] | None:
@@ -285,7 +308,9 @@ def _run(command: list[str], timeout_s: float, wanted: list[str]) -> None:
     except BaseException as error:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)  # a compiler that it started as well
-        process.communicate()
+        assert process.stderr is not None, "it is a pipe"
+        process.stderr.close()  # a daemon that a build started may keep it open for ever
+        process.wait()
         if not isinstance(error, subprocess.TimeoutExpired):
             raise
         raise MissingError(
@@ -319,22 +344,3 @@ def essence(stderr: str) -> str:
     ):
         reason = reason.replace(said_anyway, "")
     return reason if len(reason) <= MAX_REASON else f"{reason[: MAX_REASON - 1]}…"
-
-
-@contextlib.contextmanager
-def _locked(path: pathlib.Path) -> Iterator[None]:
-    """Hold an exclusive lock, which ends with the process at the latest."""
-    deadline = time.monotonic() + LOCK_TIMEOUT_S
-    with path.open("w", encoding="utf-8") as file:
-        while True:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise FarmError(
-                        f"another process has been making {path} for {LOCK_TIMEOUT_S:.0f} s: "
-                        f"end it, or choose another --home"
-                    ) from None
-                time.sleep(0.05)
-        yield

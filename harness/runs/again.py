@@ -41,7 +41,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
 def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
     """The crash with a trial on the job's code in which nothing failed, stored."""
     trial = Trial(job.subject_version, time.time(), 0, tries, source=job.source)
-    return crashes.change(home, crash, lambda known: tried(known, trial))
+    return crashes.add(home, crash, lambda known: tried(known, trial))
 
 
 def _is_of(trial: Trial, job: Job) -> bool:

@@ -7,27 +7,41 @@ import hashlib
 import os
 import pathlib
 import re
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 
+from fuzzfarm.harness import locks
 from fuzzfarm.harness.children.ledger import CLAIMED, IDLE, Ledger, lines_of
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.harness.runs.locks import locked
+from fuzzfarm.targets.errors import FarmError
 
 LONGEST_NAME = 80
 """Characters of a subject's name that name its ledger."""
 FEW_LINES = 10_000
 """A ledger of so few lines is not worth writing anew."""
+BRIEF_S = 1.0
+"""Seconds that a run waits for the lock before it goes on without it."""
+LOCK_TIMEOUT_S = 30.0
+"""Seconds that a command waits for the lock if it cannot work without it."""
 _UNSAFE = re.compile(r"[^A-Za-z0-9_.+=-]+")
 OLD_COUNT = ".needed"
 """Ends the names of files that older homes have beside the ledgers."""
 
 
 class Claims:
-    """Ledgers of one folder, one for each subject, which several runs may write at once."""
+    """Ledgers of one folder, one for each subject, which several runs may write at once.
+
+    Appending a verdict is safe without the folder's lock. Removing inputs and rewriting a ledger
+    need the lock, and are put off while another process keeps it.
+    """
 
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
         self._ledgers: dict[pathlib.Path, Ledger] = {}
+        self._put_off: dict[str, list[str]] = {}
+        """Inputs that each subject found idle while the lock was not available."""
+        self._is_blocked = False
+        self.notices: list[str] = []
+        """Messages for the user that the run has not shown yet."""
 
     def prepare(self) -> None:
         """Make the folder."""
@@ -49,7 +63,7 @@ class Claims:
     def write(self, subject: str, verdicts: Mapping[str, str]) -> None:
         """Note what the subject makes of inputs, by sha256."""
         if verdicts:
-            with self.locked():
+            with self.locked_if_free():
                 self._ledger(self.path(subject)).write(verdicts)
 
     def judge(
@@ -65,7 +79,15 @@ class Claims:
         Inputs go before it is written that they were measured, so a killed run leaves none behind.
         """
         open_to = {self.path(rival) for rival in rivals}
-        with self.locked():
+        idle = [name for name, verdict in verdicts.items() if verdict == IDLE]
+        with self.locked_if_free() as is_locked:
+            if not is_locked:
+                self._put_off.setdefault(subject, []).extend(idle)
+                self._ledger(self.path(subject)).write(verdicts)
+                return 0
+            if earlier := self._put_off.pop(subject, None):
+                own = self.verdicts(subject)
+                idle += [name for name in earlier if name not in verdicts and own.get(name) == IDLE]
             others = [
                 (self._verdicts(path), CLAIMED if path in open_to else IDLE)
                 for path in {*self._folder.iterdir(), *open_to} - {self.path(subject)}
@@ -73,8 +95,8 @@ class Claims:
             ]
             gone = [
                 name
-                for name, verdict in verdicts.items()
-                if verdict == IDLE and all(told.get(name, usual) == IDLE for told, usual in others)
+                for name in idle
+                if all(told.get(name, usual) == IDLE for told, usual in others)
             ]
             for name in gone:
                 remove(name)
@@ -83,21 +105,56 @@ class Claims:
 
     def tidy(self, subject: str, folder: pathlib.Path) -> None:
         """Write a ledger anew when most of its lines are outdated, or of inputs that are gone."""
-        verdicts, lines = self.verdicts(subject), self._ledger(self.path(subject)).lines
-        if lines < FEW_LINES:
+        self.verdicts(subject)
+        if self._ledger(self.path(subject)).lines < FEW_LINES:
             return
-        with self.locked():
+        with self.locked_if_free() as is_locked:
+            if is_locked:
+                self._rewrite(self.path(subject), folder)
+
+    def _rewrite(self, path: pathlib.Path, folder: pathlib.Path) -> None:
+        with path.open("rb") as old:
+            old.seek(0, os.SEEK_END)
+            known = self._verdicts(path)
             # A corpus may have 50,000 files, and others wait for the lock.
             names = set(os.listdir(folder))  # noqa: PTH208 - pathlib is slower
-            verdicts = {
-                name: verdict for name, verdict in self.verdicts(subject).items() if name in names
-            }
-            if lines > 2 * len(verdicts):
-                write_atomic(self.path(subject), lines_of(verdicts), durable=False)
+            verdicts = {name: verdict for name, verdict in known.items() if name in names}
+            if self._ledger(path).lines > 2 * len(verdicts):
+                write_atomic(path, lines_of(verdicts), durable=False)
+                # If this process was suspended meanwhile, others have appended without the lock.
+                if late := old.read():
+                    with path.open("ab") as new:
+                        new.write(late)
 
-    def locked(self) -> contextlib.AbstractContextManager[None]:
-        """The lock that keeps other runs from writing."""
-        return locked(self._folder)
+    @contextlib.contextmanager
+    def locked_if_free(self) -> Iterator[bool]:
+        """Hold the lock if it is available within `BRIEF_S`, and provide whether it was."""
+        descriptor = os.open(self._folder, os.O_RDONLY)
+        try:
+            is_locked = locks.acquire_briefly(descriptor, BRIEF_S)
+            if not is_locked and not self._is_blocked:
+                self._is_blocked = True
+                self.notices.append(
+                    f"{locks.holder(descriptor)} has the lock of {self._folder}; this run keeps "
+                    "its new inputs, and removes none while the lock is held"
+                )
+            yield is_locked
+        finally:
+            os.close(descriptor)
+
+    @contextlib.contextmanager
+    def locked(self) -> Iterator[None]:
+        """Hold the lock. Raise FarmError if it is not available within `LOCK_TIMEOUT_S`."""
+        descriptor = os.open(self._folder, os.O_RDONLY)
+        try:
+            if not locks.acquire(descriptor, LOCK_TIMEOUT_S, what=str(self._folder)):
+                raise FarmError(
+                    f"{locks.holder(descriptor)} has held the lock of {self._folder} for "
+                    f"{LOCK_TIMEOUT_S:.0f} s: resume or end that process, and try again"
+                )
+            yield
+        finally:
+            os.close(descriptor)
 
     def _verdicts(self, path: pathlib.Path) -> Mapping[str, str]:
         ledger = self._ledger(path)

@@ -193,6 +193,8 @@ class Corpus:
                 told[name] = NEEDED if subject == finder else CLAIMED
         for subject, told in verdicts.items():
             self._note(subject, told)
+        problems += self.claims.notices
+        self.claims.notices.clear()
         return Adopted(tuple(kept), tuple(problems))
 
     def _note(self, subject: str, verdicts: Mapping[str, str]) -> None:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import itertools
 import os
 import pathlib
 from collections.abc import Generator, Iterator
 
-from fuzzfarm.harness.runs.locks import locked
+from fuzzfarm.harness import locks
 
 
 class Inbox:
@@ -20,6 +21,7 @@ class Inbox:
 
     def __init__(self, folder: pathlib.Path, run: str) -> None:
         self._folder = folder
+        self._run = run
         self._own = folder / run
         self._lock = -1
         self._subject_of: dict[pathlib.Path, str] = {}
@@ -28,13 +30,18 @@ class Inbox:
         """Make the run's folder, and hold it: the kernel lets go when this process ends."""
         if self._lock >= 0:
             return
-        self._folder.mkdir(parents=True, exist_ok=True)
-        # Until it is held, the folder looks like that of a killed run: nobody may sweep meanwhile.
-        with locked(self._folder):
-            self._own.mkdir(exist_ok=True)
-            self._lock = os.open(self._own, os.O_RDONLY)
-            with contextlib.suppress(OSError):  # a file system without locks
-                fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        # Until it is locked, the folder looks like that of a killed run. If another run sweeps it
+        # in that moment, this run takes another name and does not wait.
+        for attempt in itertools.count():
+            self._own = self._folder / (f"{self._run}.{attempt}" if attempt else self._run)
+            self._folder.mkdir(parents=True, exist_ok=True)
+            with contextlib.suppress(FileNotFoundError, FileExistsError):
+                self._own.mkdir(exist_ok=True)
+                lock = os.open(self._own, os.O_RDONLY)
+                if locks.acquire(lock, 0.0) and locks.is_at(lock, self._own):
+                    self._lock = lock
+                    return
+                os.close(lock)
 
     def box(self, worker: str, subject: str) -> pathlib.Path:
         """The folder of a worker of this subject."""
@@ -50,14 +57,10 @@ class Inbox:
                 yield path, subject
 
     def left(self) -> Generator[pathlib.Path, None, None]:
-        """Files of runs that were killed; their folders go once they are empty.
-
-        Runs that begin wait until the generator is exhausted or closed.
-        """
-        with locked(self._folder):
-            for run in _folders(self._folder):
-                if run != self._own:
-                    yield from _left_by(run)
+        """Yield the files of runs that were killed; their folders go once they are empty."""
+        for run in _folders(self._folder):
+            if run != self._own:
+                yield from _left_by(run)
 
     def close(self) -> None:
         """Remove the folders of this run, whose workers have ended."""
@@ -78,8 +81,9 @@ def _left_by(run: pathlib.Path) -> Iterator[pathlib.Path]:
     except OSError:  # a file system without locks: it may go on, and needs its folders
         yield from _files_of(run)
     else:
-        yield from _files_of(run)
-        _clear(run)
+        if locks.is_at(fd, run):
+            yield from _files_of(run)
+            _clear(run)
     finally:
         if fd >= 0:
             os.close(fd)

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import pathlib
+import time
 from typing import Final
 
 ENDLESS_S: Final = 86400.0
 """Budget, in seconds, of a run that ends by itself: behind a number of executions, or a suite."""
+
+
+def new_name() -> str:
+    """Return a unique name for a run that starts now."""
+    return f"{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{os.urandom(3).hex()}"
 
 
 @dataclasses.dataclass(slots=True)
@@ -17,6 +24,10 @@ class Stop:
     requested: bool = False
     error: OSError | None = None
     """What keeps a listener from going on; it ends the run, too."""
+
+    def request(self) -> None:
+        """Ask the run to end in order."""
+        self.requested = True
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

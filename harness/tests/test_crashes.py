@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes import store_lock
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Sighting, merge, of
 from fuzzfarm.harness.crashes.store import Problem, Trial, absorb, change, load, record, tried
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
@@ -274,9 +275,9 @@ def test_two_processes_record_at_once(home: Home) -> None:
 
 def test_a_store_that_is_held_is_told(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every wait has a deadline."""
-    monkeypatch.setattr(crashes, "LOCK_TIMEOUT_S", 0.02)
-    with crashes._locked(home), pytest.raises(FarmError, match="held by another process"):
-        record(home, seen())
+    monkeypatch.setattr(store_lock, "TIMEOUT_S", 0.02)
+    with store_lock.writing(home), pytest.raises(FarmError, match="held by another process"):
+        crashes.bring_up_to_date(home)
 
 
 sightings = st.builds(

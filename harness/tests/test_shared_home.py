@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes import store, store_lock
 from fuzzfarm.harness.gate import state
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.runs import inbox
@@ -121,7 +121,7 @@ def test_a_gate_whose_folder_cannot_be_made_says_why(tmp_path):
 def test_no_crash_changes_while_a_gate_copies_them(tmp_path, monkeypatch):
     home = open_home(tmp_path)
     store.bring_up_to_date(home)
-    monkeypatch.setattr(store, "LOCK_TIMEOUT_S", 0)
+    monkeypatch.setattr(store_lock, "TIMEOUT_S", 0)
     copy, written = shutil.copytree, []
 
     def copy_beside_a_writer(*places):

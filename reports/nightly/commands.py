@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands.run import LARGEST
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.reports.nightly import table
@@ -35,23 +36,31 @@ def nightly(
     """Run the jobs of a night here, one after the other: what [tool.fuzzfarm.nightly] selects.
 
     Ends with a table: thresholds beside what was measured. Exit 1 when a job failed, 3 when one did
-    not run.
+    not run, 130 when interrupted.
     """
     if not 0 < scale <= LARGEST:
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST}")
     asked = settings()
     total = asked.total_minutes * scale
-    jobs = _named(plan(discover(), asked, scale), names)
+    try:
+        signals.release()
+        jobs = _named(plan(discover(), asked, scale), names)
+        signals.hold()
+    except KeyboardInterrupt:
+        signals.hold()
+        click.echo("interrupted before any job began")
+        return signals.INTERRUPTED
     if listed:
         click.echo("\n".join(_line(job) for job in jobs))
         if total < math.inf:
             click.echo(f"{total:g} min in all: hunts share what suites leave")
         return 0
-    results = list(play(jobs, open_home(home or default_root()), scale, total))
-    click.echo(table.text(results))
+    results = play(jobs, open_home(home or default_root()), scale, total)
     if summary is not None:
         write_atomic(summary, table.markdown(results).encode())
-    return table.exit_code(results)
+    click.echo(table.text(results))
+    code = table.exit_code(results)
+    return signals.INTERRUPTED if signals.received() and code not in (0, 1) else code
 
 
 @click.command("matrix")

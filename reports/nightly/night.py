@@ -5,29 +5,44 @@ from __future__ import annotations
 import dataclasses
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.crashes.store import Crash, crashes
 from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.command import follow
+from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.journals import journals, read
 from fuzzfarm.reports.nightly.jobs import Job
 from fuzzfarm.reports.nightly.results import MISSING, Result, result
 
+INTERRUPTED: Final = "interrupted"
 LEAST: Final = 0.2
 """Part of its budget that a hunt gets however late it is, so that every target has some."""
 
 
-def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) -> Iterator[Result]:
-    """Results of the jobs, each as it ends. What a run says goes to stderr.
+def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) -> list[Result]:
+    """Run the jobs and return their results. The output of each run goes to stderr.
 
     Suites come first, since nobody knows how long they take; hunts share the time that is left.
+    After a signal, the current job ends in order and no other one starts.
     """
     end_s = time.monotonic() + total_minutes * 60
     ordered = sorted(jobs, key=lambda job: job.minutes is not None)
+    played: list[tuple[Job, Run | str]] = []
     for done, job in enumerate(ordered):
         left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
-        yield _played(shared(job, left), home, scale)
+        timed = shared(job, left)
+        played.append((timed, INTERRUPTED if signals.received() else _played(timed, home, scale)))
+    # A night is long, and crashes of its first jobs may have been merged by now.
+    found = any(isinstance(run, Run) and run.crashes for _, run in played)
+    aliases = Aliases(one for one in (crashes(home) if found else ()) if isinstance(one, Crash))
+    return [
+        result(job, aliases.follow(run)) if isinstance(run, Run) else Result(job, MISSING, run)
+        for job, run in played
+    ]
 
 
 def shared(job: Job, left_minutes: float) -> Job:
@@ -38,7 +53,8 @@ def shared(job: Job, left_minutes: float) -> Job:
     return dataclasses.replace(job, minutes=minutes)
 
 
-def _played(job: Job, home: Home, scale: float) -> Result:
+def _played(job: Job, home: Home, scale: float) -> Run | str:
+    """Run a job, and return its run or the reason why it has none."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()
     before = journals(home).keys()
@@ -46,4 +62,4 @@ def _played(job: Job, home: Home, scale: float) -> Result:
     sizes = ("--scale", f"{scale:g}", "--home", str(home.root))
     _, last = follow("fuzz", "run", *job.select, *budget, *sizes)
     new = journals(home).keys() - before
-    return result(job, read(home, max(new))) if new else Result(job, MISSING, last)
+    return read(home, max(new)) if new else INTERRUPTED if signals.received() else last

@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import hashlib
 import os
 import pathlib
 import stat
 import tempfile
-import time
 from collections.abc import Iterator
 
+from fuzzfarm.harness import locks
 from fuzzfarm.targets.errors import FarmError, MissingError
-
-POLL_S = 0.05
 
 
 @contextlib.contextmanager
@@ -23,18 +20,11 @@ def alone(name: str, wait_s: float) -> Iterator[None]:
     path = folder() / f"{hashlib.sha256(name.encode()).hexdigest()[:16]}.lock"
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
     try:
-        deadline = time.monotonic() + wait_s
-        while True:
-            try:
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise MissingError(
-                        f"another `triage file` has been at work on {name} for {wait_s:.0f} s; "
-                        "run it again later: whatever is missing then is done then"
-                    ) from None
-            time.sleep(POLL_S)
+        if not locks.acquire(descriptor, wait_s, what=f"another `triage file` on {name}"):
+            raise MissingError(
+                f"another `triage file` has been at work on {name} for {wait_s:.0f} s; "
+                "run it again later: whatever is missing then is done then"
+            )
         yield
     finally:
         os.close(descriptor)

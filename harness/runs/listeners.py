@@ -1,0 +1,48 @@
+"""The receivers of a run's events beside its event log, none of which can cut the run short."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Protocol
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.runs.options import Stop
+from fuzzfarm.targets import descriptors
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.events import Said
+
+
+class Sink(Protocol):
+    """A receiver of the events of a run."""
+
+    def hear(self, said: Said) -> None:
+        """Take one event."""
+
+
+class Listeners:
+    """The sinks that the user asked for. When one cannot write, the run ends in order."""
+
+    def __init__(self, sinks: Iterable[Sink], stop: Stop) -> None:
+        self._sinks = list(sinks)
+        self._stop = stop
+        self._error: OSError | None = None
+
+    def hear(self, said: Said) -> None:
+        """Pass an event to each sink that still works."""
+        for sink in self._sinks.copy():
+            try:
+                sink.hear(said)
+            except OSError as error:
+                self._sinks.remove(sink)
+                self._error = self._error or error
+                self._stop.request()
+
+    def close(self) -> None:
+        """Raise the first error of a sink, now that the event log is complete."""
+        if isinstance(self._error, ConnectionError) and signals.received():
+            # The signal has ended the reader as well, as in `fuzz run | tee`.
+            descriptors.discard(sys.stdout.fileno())
+        elif self._error is not None:
+            raise self._error

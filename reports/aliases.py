@@ -1,0 +1,125 @@
+"""Translates the crash IDs in an old event log to the IDs that those crashes have now.
+
+An ID changes when a crash is merged or split, and when an upgrade changes the fingerprint.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Iterable
+
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.failures.fingerprint import crash_id
+from fuzzfarm.harness.runs.events import CrashFound, RunFinished
+from fuzzfarm.reports.fold import Job, Run
+
+
+class Aliases:
+    """An index of stored crashes by every ID that they have had."""
+
+    def __init__(self, crashes: Iterable[Crash]) -> None:
+        self._named = collections.defaultdict[str, list[Crash]](list)
+        self._seen_in = collections.defaultdict[str, dict[str, Crash]](dict)
+        """The crashes that count sightings of each run, by the run's name and their ID."""
+        self._packages = collections.defaultdict[str, set[str]](set)
+        for crash in crashes:
+            whole = rulings.whole(crash)
+            names = {crash.id, *crash.aliases, whole.id, *whole.aliases}
+            for key in crash.runs:
+                run, *merged_from = key.split(AS)
+                names.update(merged_from)
+                self._seen_in[run][crash.id] = crash
+            for name in names:
+                self._named[name].append(crash)
+            self._packages[crash.target].add(crash.package)
+
+    def follow(self, run: Run) -> Run:
+        """Return a copy of a run that has the current IDs, and counts merged crashes once."""
+        ended = run.finished
+        names = {*run.crashes, *(ended.fixed_crashes if ended else ())}
+        now = {name: self._current(name, run) for name in sorted(names)}
+        renamed = {name: crash.id for name, crash in now.items() if crash and crash.id != name}
+        crashes: dict[str, CrashFound] = {}
+        jobs: dict[str, list[str]] = {}
+        for name, found in run.crashes.items():
+            current = renamed.get(name, name)
+            rivals = (crashes.get(current, found), found)
+            crashes[current] = max(rivals, key=lambda one: _rank(one, current))
+            jobs[current] = [*dict.fromkeys(jobs.get(current, []) + run.crash_jobs.get(name, []))]
+        return dataclasses.replace(
+            run,
+            finished=ended and _finished(ended, renamed),
+            jobs={name: self._job(job, run, renamed) for name, job in run.jobs.items()},
+            crashes={name: found._replace(crash=name) for name, found in crashes.items()},
+            crash_jobs=jobs,
+            problems=run.problems.copy(),
+            renamed=renamed,
+        )
+
+    def _current(self, name: str, run: Run) -> Crash | None:
+        """Return the crash that a run meant by an ID; None if it is not stored."""
+        seen = self._seen_in.get(run.name, {})
+        if named := self._named.get(name):
+            # Both parts of a split crash have its ID. The run means the one with its sightings.
+            return min(named, key=lambda crash: (crash.id not in seen, crash.id != name, crash.id))
+        # A split that was undone leaves no alias, but the crash keeps the sightings and the title.
+        title = run.crashes[name].title if name in run.crashes else None
+        alike = [
+            crash
+            for crash in seen.values()
+            if crash.title == title and run.crashes.keys().isdisjoint((crash.id, *crash.aliases))
+        ]
+        return alike[0] if len(alike) == 1 else None
+
+    def _job(self, job: Job, run: Run, renamed: dict[str, str]) -> Job:
+        """Return a job with its crashes counted once, and its tests' fingerprints as of now."""
+        own = [name for name, jobs in run.crash_jobs.items() if job.name in jobs] if renamed else []
+        twice = len(own) - len({renamed.get(name, name) for name in own})
+        finished, progress = job.finished, job.progress
+        tests = {}
+        for name, test in job.tests.items():
+            marks = (self._fingerprint(mark, job, run) for mark in test.failures)
+            tests[name] = test._replace(failures=tuple(dict.fromkeys(marks)))
+        return dataclasses.replace(
+            job,
+            finished=finished and finished._replace(crashes=max(finished.crashes - twice, 0)),
+            progress=progress and progress._replace(crashes=max(progress.crashes - twice, 0)),
+            tests=tests,
+        )
+
+    def _fingerprint(self, mark: str, job: Job, run: Run) -> str:
+        target = job.name.partition(":")[0]
+        names = [crash_id(target, package, mark) for package in self._packages.get(target, ())]
+        for name in sorted(names, key=lambda name: (name not in run.crashes, name)):
+            if crash := self._current(name, run):
+                return crash.fingerprint
+        return mark
+
+
+def _rank(found: CrashFound, current: str) -> tuple[bool, ...]:
+    """Order the events of merged crashes: the one that decided the run's result is shown."""
+    return found.failed_again, found.new, found.regressed, found.crash == current
+
+
+def _finished(ended: RunFinished, renamed: dict[str, str]) -> RunFinished:
+    """Return the end of a run with each crash in one group: new before known before flaky."""
+
+    def current(names: tuple[str, ...], *others: tuple[str, ...]) -> tuple[str, ...]:
+        taken = {name for other in others for name in other}
+        return tuple(
+            name for name in dict.fromkeys(map(renamed.get, names, names)) if name not in taken
+        )
+
+    if not renamed:
+        return ended
+    new = current(ended.new_crashes)
+    known = current(ended.known_crashes, new)
+    return ended._replace(
+        new_crashes=new,
+        known_crashes=known,
+        flaky_crashes=current(ended.flaky_crashes, new, known),
+        regressed_crashes=current(ended.regressed_crashes, new),
+        fixed_crashes=current(ended.fixed_crashes, new, known),
+    )

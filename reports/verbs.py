@@ -1,0 +1,139 @@
+"""The `reports` command: pages made of journals and crashes."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import pathlib
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.store import Problem, crashes
+from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
+from fuzzfarm.reports import benchmark
+from fuzzfarm.reports.aliases import Aliases
+from fuzzfarm.reports.fold import Run
+from fuzzfarm.reports.journals import read
+from fuzzfarm.reports.markdown import markdown
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.registry import discover
+
+if TYPE_CHECKING:
+    from fuzzfarm.reports.pages.page import Page
+
+
+@click.group(name="reports")
+@click.version_option(package_name="fuzzfarm")
+def reports() -> None:
+    """Make pages of what runs have said and found."""
+
+
+@reports.command("build")
+@click.argument("run", required=False)
+@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice(["markdown", "html", "json"]),
+    default="markdown",
+    show_default=True,
+    help="A page for people, or one JSON object for programs.",
+)
+@click.option("--output", type=pathlib.Path, help="Write to this file instead of stdout.")
+@click.option("--public", is_flag=True, help="HTML without what is never filed in public.")
+def build(
+    run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
+) -> None:
+    """Make the page of RUN (any unique beginning of its name).
+
+    Without RUN, Markdown and JSON are of the latest run, and HTML is of the whole home.
+    """
+    store = find_home(home or default_root())
+    if form == "html":
+        name = None if run is None else read(store, run).name
+        text = _page(
+            store, option="" if public else home_option(home), run=name, public=public
+        ).whole()
+    elif public:
+        raise FarmError(f"--public with --format {form}: only html can leave crashes out")
+    else:
+        text = _of_run(store, read(store, run), form, home_option(home))
+    data = text.encode("utf-8", "backslashreplace")
+    if output is None:
+        click.echo(data, nl=False)
+        return
+    try:
+        write_atomic(output, data)
+    except OSError as error:
+        raise FarmError(
+            f"--output {output} cannot be written: {error.strerror}; name a file in a folder "
+            "that exists"
+        ) from error
+
+
+@reports.command("serve")
+@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--port", type=click.IntRange(0, 65535), default=8377, help="Default 8377; 0: any.")
+@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
+    """Serve the HTML page on loopback until Ctrl-C; it follows runs as they go on."""
+    from fuzzfarm.reports.pages import live
+
+    store = find_home(home or default_root())
+    if metrics_port is not None:
+        live.OfLatestRun(store).serve(metrics_port)
+    try:
+        server = live.Server(port, store, _page(store, option=home_option(home), live=True))
+    except OSError as error:
+        raise FarmError(f"--port {port}: {error.strerror}; choose another, or 0") from error
+    with server:
+        click.echo(f"http://127.0.0.1:{server.server_port}/")
+        server.serve_forever()
+
+
+def _page(home: Home, **wanted: Any) -> Page:
+    from fuzzfarm.reports.pages.facts import Facts
+    from fuzzfarm.reports.pages.page import Page, Wanted
+
+    return Page(Facts(home), discover(), Wanted(**wanted))
+
+
+def _of_run(home: Home, run: Run, form: str, option: str) -> str:
+    stored: dict[str, Crash] = {}
+    for item in crashes(home):
+        if isinstance(item, Problem):
+            run.problems.append(str(item))
+        else:
+            stored[item.id] = item
+    run = Aliases(stored.values()).follow(run)
+    return markdown(run, stored, option) if form == "markdown" else as_json(run, stored)
+
+
+@reports.command("bench")
+@click.argument("results", type=pathlib.Path)
+def bench(results: pathlib.Path) -> None:
+    """Make the page of a file that `fuzz bench bugs` or `choices` wrote, on stdout."""
+    click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
+
+
+def as_json(run: Run, stored: dict[str, Crash]) -> str:
+    """The fold as JSON, with what the store knows of the run's crashes under `stored`."""
+    record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
+    record["wall_s"] = run.wall_s
+    record["stored"] = {crash: to_json(stored[crash]) for crash in run.crashes if crash in stored}
+    return json.dumps(record, indent=1) + "\n"
+
+
+def _plain(value: Any) -> Any:
+    """A value of a fold as JSON has it: an object with fields, an event too, is a dictionary."""
+    if dataclasses.is_dataclass(value):
+        return {
+            field.name: _plain(getattr(value, field.name)) for field in dataclasses.fields(value)
+        }
+    if isinstance(value, tuple) and hasattr(value, "_asdict"):
+        return _plain(value._asdict())
+    if isinstance(value, dict):
+        return {key: _plain(item) for key, item in value.items()}
+    return [_plain(item) for item in value] if isinstance(value, list | tuple) else value

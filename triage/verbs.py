@@ -1,0 +1,18 @@
+"""The `triage` command: what was found, kept and known of crashes."""
+
+from __future__ import annotations
+
+import click
+
+from fuzzfarm.harness.verbs import Verbs
+
+VERBS = (
+    *("list", "show", "fingerprint", "explain", "verify", "minimize", "bisect"),
+    *("keep", "accept", "merge", "split", "export", "import", "file"),
+)
+
+
+@click.group(name="triage", cls=Verbs, package="fuzzfarm.triage.commands", verbs=VERBS)
+@click.version_option(package_name="fuzzfarm")
+def triage() -> None:
+    """Understand the crashes that runs have found, and decide what becomes of them."""
