@@ -143,12 +143,11 @@ def _crashes(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterato
     if not run.crashes:
         yield "None."
     for found in sorted(run.crashes.values(), key=lambda found: (not found.new, found.crash)):
-        yield from _crash(found, stored.get(found.crash), run.crash_jobs, home_option)
+        yield from _crash(found, stored.get(found.crash), run, home_option)
 
 
-def _crash(
-    found: CrashFound, now: Crash | None, jobs: Mapping[str, list[str]], home_option: str
-) -> Iterator[str]:
+def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> Iterator[str]:
+    jobs = run.crash_jobs
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
     age = "new" if found.new else "known"
     yield f"- **{inline(found.title)}**  "
@@ -156,6 +155,8 @@ def _crash(
         f"  {code(found.crash)}, {age}, {inline(found.state)}{tried}, {inline(found.kind)}, "
         f"{found.size_bytes} bytes, in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
     )
+    if former := [old for old, new in run.renamed.items() if new == found.crash]:
+        yield f"  This run reported it as {', '.join(map(code, former))}.  "
     if now is None:
         yield "  It is no longer in this home's store, or cannot be read there.  "
     elif now.example.size_bytes != found.size_bytes or now.state != found.state:

@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
+from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.journals import journals, thinned
 
@@ -57,8 +58,10 @@ class Facts:
         return [*found.values()]
 
     def runs(self) -> list[Run]:
-        """All runs without their course, the oldest first."""
-        found = [self._cached(path, _brief) for path in journals(self.home).values()]
+        """Return all runs without their course, the oldest first, with the current crash IDs."""
+        aliases = Aliases(self.crashes())
+        paths = journals(self.home).values()
+        found = [aliases.follow(self._cached(path, _brief)) for path in paths]
         found.sort(key=lambda run: (run.first_s or 0.0, run.name))
         # That a run has no end yet is told beside it.
         lines = (
