@@ -65,12 +65,12 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
         proofs.append(proof)
     with claims.locked():
         told = {**kept.ledgers(home, key), **measured}
-        gone = [name for name in files if all(said.get(name) == IDLE for said in told.values())]
+        gone = {name for name in files if all(said.get(name) == IDLE for said in told.values())}
         for name in gone:
             (kept.folder(home, key) / name).unlink(missing_ok=True)
     for job in jobs:
         claims.write(reader_of(job), measured[claims.path(reader_of(job)).name])
-    left = [file for name, file in files.items() if name not in set(gone)]
+    left = [file for name, file in files.items() if name not in gone]
     return Pruned(
         target=key.target,
         check=key.check,

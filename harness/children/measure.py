@@ -42,15 +42,20 @@ class Everything(Backlog):
     """Whether those that are called needed are done: they come first."""
 
     def portion(self) -> Iterator[Item]:
-        """The inputs; what was made of them is said at the end."""
+        """The inputs; their verdicts are reported in batches."""
         others: list[str] = []
         while (name := self._unmeasured.take()) is not None:
             others.append(name)
         for names in (self._needed, others):
             self.at_others = names is others
-            for number, name in enumerate(sorted(names, key=self._size)):
+            ordered = sorted(names, key=self._size)
+            # Or each collection would go through all names, which takes quadratic time in all.
+            gc.collect()
+            gc.freeze()
+            for number, name in enumerate(ordered):
                 if number % COLLECT == 0:
                     gc.collect()
+                    self.say()  # one message for a whole corpus might be too long for the pipe
                 # As if it were not needed: else it would only be handed to libFuzzer.
                 item = self._take(name, needed=False)
                 if item is not None:

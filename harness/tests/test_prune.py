@@ -11,6 +11,7 @@ import pytest
 from fuzzfarm.harness import outcome
 from fuzzfarm.harness.archive import kept
 from fuzzfarm.harness.archive.pack import Key
+from fuzzfarm.harness.archive.prune import prune
 from fuzzfarm.harness.children.ledger import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import Home, open_home
@@ -147,3 +148,30 @@ def test_stats_say_who_needs_what(
     assert 0 < record["first_s"] <= record["last_s"]
     assert outcome.run(fuzz, ["corpus", "stats", "--home", str(home.root)]) == 0
     assert "redis: needs 10, 0 not measured, 3 set aside" in capsys.readouterr().out
+
+
+def test_the_work_of_pruning_is_linear(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each name is hashed and compared a constant number of times, however many are removed."""
+    uses = []
+
+    class Name(str):
+        __slots__ = ()
+
+        def __hash__(self) -> int:
+            uses[-1] += 1
+            return super().__hash__()
+
+        def __eq__(self, other: object) -> bool:
+            uses[-1] += 1
+            return super().__eq__(other)
+
+    files = kept.files
+    monkeypatch.setattr(kept, "files", lambda *it: {Name(n): f for n, f in files(*it).items()})
+    for size in (50, 200):
+        home = open_home(tmp_path / str(size))
+        uses.append(0)
+        stock(home, KEY, [b"%d" % number for number in range(size)], own=IDLE)
+        assert prune(home, KEY, []).inputs == 0
+    assert 0 < uses[1] <= 4 * uses[0]
