@@ -22,7 +22,7 @@ class Duration(click.ParamType):  # type: ignore[type-arg,unused-ignore] # gener
 
     def __init__(self, unit: str) -> None:
         self.name = unit
-        self._unit_s = {"seconds": 1.0, "minutes": 60.0}[unit]
+        self._unit_s = {"seconds": 1.0, "minutes": 60.0, "days": 86400.0}[unit]
 
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
@@ -54,3 +54,4 @@ def _number(text: str) -> float:
 
 SECONDS: Final = Duration("seconds")
 MINUTES: Final = Duration("minutes")
+DAYS: Final = Duration("days")

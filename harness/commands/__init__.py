@@ -6,7 +6,7 @@ import click
 
 from fuzzfarm.harness.verbs import Verbs
 
-VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "doctor")
+VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "clean", "doctor")
 OFFERS = "fuzzfarm.verbs"
 """Entry-point group by which rooms that the harness does not know offer verbs of theirs."""
 

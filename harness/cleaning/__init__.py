@@ -1,0 +1,1 @@
+"""Finds and removes state that is no longer needed, for `fuzz clean`."""

@@ -1,0 +1,104 @@
+"""`fuzz clean`: removes old runs, unused environments and leftovers of killed processes."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import pathlib
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from fuzzfarm.harness.durations import DAYS
+from fuzzfarm.harness.home import DEFAULT, Home, default_root, find_home
+from fuzzfarm.targets.errors import FarmError
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.cleaning.removing import Item
+
+OLDER = "Remove runs and environments last used this long ago: 7d, 12h, or 0 for all."
+KEEP = "Keep the N latest runs, however old they are."
+NOUNS: Final = {
+    "run": "run",
+    "environment": "environment",
+    "leftover": "temporary folder",
+    "cache": "cached code file",
+}
+
+
+@click.command("clean")
+@click.option(
+    "--older-than", type=DAYS, default="30d", show_default=True, metavar="TIME", help=OLDER
+)
+@click.option(
+    "--keep", type=click.IntRange(min=0), default=1, show_default=True, metavar="N", help=KEEP
+)
+@click.option("--dry-run", is_flag=True, help="List what would be removed, and remove nothing.")
+@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print one JSON object, for programs.")
+def command(
+    older_than: float, keep: int, dry_run: bool, home: pathlib.Path | None, as_json: bool
+) -> None:
+    """Remove old runs, unused environments and leftovers of killed commands and servers.
+
+    Crashes and the corpus are never touched. Neither is anything that a running or suspended
+    command uses.
+    """
+    from fuzzfarm.harness.cleaning.removing import clean
+
+    if not 0 <= older_than < float("inf"):
+        raise FarmError(f"--older-than {older_than:g}: give a time from 0 up, e.g. --older-than 7d")
+    store = _home(home)
+    for folder in (store.runs, store.envs) if store else ():
+        if folder.is_symlink():
+            click.echo(f"left out: {str(folder)!r} is a symbolic link", err=True)
+    items = list(clean(store, older_than * 86400, keep, dry_run=dry_run))
+    if as_json:
+        record = {
+            "dry_run": dry_run,
+            "freed_bytes": sum(item.size_bytes for item in items),
+            "items": [dataclasses.asdict(item) for item in items],
+        }
+        click.echo(json.dumps(record, indent=2))
+    else:
+        click.echo("\n".join(_lines(items, dry_run)))
+    if failed := [item.path for item in items if item.failed]:
+        more = f" and {len(failed) - 1} more" if failed[1:] else ""
+        raise FarmError(f"{failed[0]}{more} could not be removed: check owner and permissions")
+
+
+def _home(given: pathlib.Path | None) -> Home | None:
+    """Return the home to clean; None if none was named and the default one does not exist."""
+    root = given or default_root()
+    if given is None and root == pathlib.Path(DEFAULT) and not os.path.lexists(root):
+        click.echo(f"there is no {DEFAULT} here: cleaning only what all projects share", err=True)
+        return None
+    return find_home(root)
+
+
+def _lines(items: Sequence[Item], dry_run: bool) -> Iterator[str]:
+    from fuzzfarm.harness.runs.summary import counted
+
+    if not items:
+        yield "nothing to remove"
+        return
+    for kind, noun in NOUNS.items():
+        own = [item for item in items if item.kind == kind and not item.failed]
+        if own:
+            verb = "would remove" if dry_run else "removed"
+            yield f"{verb} {counted(len(own), noun)} ({_size(own)})"
+        if dry_run and kind != "cache":
+            for item in own:
+                path = item.path if item.path.isprintable() else repr(item.path)
+                yield f"  {path} ({_size([item])})"
+    yield f"{'would free' if dry_run else 'freed'} {_size(items)}"
+
+
+def _size(items: Sequence[Item]) -> str:
+    size_bytes = sum(item.size_bytes for item in items)
+    for unit, shift in (("GiB", 30), ("MiB", 20), ("KiB", 10)):
+        if size_bytes >> shift:
+            return f"{size_bytes / (1 << shift):.1f} {unit}"
+    return f"{size_bytes} bytes"
