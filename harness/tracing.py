@@ -19,6 +19,7 @@ from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.own_folder import temporary_folder
 
 LIMIT_S = 1800.0
 """Wall seconds for all inputs of a job."""
@@ -69,7 +70,10 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
     for number, start in enumerate(range(0, len(inputs), BATCH)):
         batch = inputs[start : start + BATCH]
         with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
-            ran = _batch(job, batch, pathlib.Path(name), folder / f"coverage.{number}")
+            try:
+                ran = _batch(job, batch, pathlib.Path(name), folder / f"coverage.{number}")
+            except subprocess.TimeoutExpired:  # an input sleeps, which no CPU timer interrupts
+                ran = 0
         done, lost = (done + ran, lost) if ran else (done, lost + 1)
     return done, lost
 
@@ -111,15 +115,15 @@ def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple
     data = [str(path) for folder in folders for path in sorted(folder.glob("coverage.*"))]
     if not data:
         return (Part("total", 0, 0, 0, 0),)
-    with tempfile.TemporaryDirectory(prefix="coverage-") as name, contextlib.chdir(name):
+    with temporary_folder("fuzzfarm-coverage-") as scratch, contextlib.chdir(scratch):
         tracer = coverage.Coverage(
-            data_file=str(pathlib.Path(name) / "all"),
+            data_file=str(scratch / "all"),
             branch=True,
             config_file=False,
             messages=False,
         )
         tracer.combine(data, keep=True)
-        record_file = pathlib.Path(name) / "all.json"
+        record_file = scratch / "all.json"
         try:
             tracer.json_report(outfile=str(record_file))
         except coverage.exceptions.NoDataError:

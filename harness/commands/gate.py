@@ -7,12 +7,13 @@ import os
 import pathlib
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.run import carry_out, selected, sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
@@ -21,6 +22,7 @@ from fuzzfarm.harness.gate.state import working_home
 from fuzzfarm.harness.gate.touched import Choice, choose, name_of
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Tests
@@ -53,6 +55,10 @@ class _Asked:
     junit: pathlib.Path | None
 
 
+def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]]:
+    return sinks(as_json, junit, _console)
+
+
 @click.command("gate")
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
@@ -67,6 +73,7 @@ class _Asked:
 @click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
 @no_sandbox
+@summarized(_sinks)
 def command(**given: Any) -> int:
     """Check a change: the same files give the same verdict, on any machine.
 
@@ -98,7 +105,7 @@ def command(**given: Any) -> int:
             steady=True,
             resting=_resting(jobs, choices),
         )
-        listeners = sinks(asked.as_json, asked.junit, _console)
+        listeners = _sinks(asked.as_json, asked.junit)
         return carry_out(store, jobs, options, listeners, _told(change, choices))
 
 

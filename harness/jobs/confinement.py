@@ -16,6 +16,7 @@ from fuzzfarm.harness.sandbox import attempts, folders
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED
 from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.removal import remove_tree
 from fuzzfarm.targets.selection import Selected
 
 PREFIX = "fuzzfarm-sandbox-"
@@ -67,7 +68,7 @@ def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
 def remove_folders(pid: int) -> None:
     """Remove the scratch and temporary folders of a child process that has ended."""
     if _command.cache_info().currsize:
-        folders.remove(folders.of_process(str(_command().root), pid))
+        remove_tree(folders.of_process(str(_command().root), pid))
 
 
 def new_attempts() -> list[Attempt]:

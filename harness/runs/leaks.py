@@ -9,11 +9,14 @@ from __future__ import annotations
 import contextlib
 import pathlib
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
-from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.runs.corpus import Adopted, Corpus
 from fuzzfarm.targets import masking
 from fuzzfarm.targets.credentials import TABLE
+
+if TYPE_CHECKING:  # the first workers start before the crash store is imported
+    from fuzzfarm.harness.crashes.crash import Crash
 
 
 def screened(corpus: Corpus, adopted: Adopted) -> Adopted:

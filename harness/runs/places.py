@@ -16,6 +16,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prepared import Stock
 from fuzzfarm.harness.runs.corpora import Corpora
 from fuzzfarm.harness.runs.corpus import Corpus
+from fuzzfarm.harness.runs.leaks import screened
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.harness.runs.seeds import stage_seeds
@@ -144,7 +145,7 @@ class Places:
             running.stored = small + len(running.large_seeds)
             self.problems += [(problem, running.job) for problem in problems]
             return
-        adopted = running.corpus.prepare(self.sharing(running.corpus))
+        adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
 
     def sharing(self, corpus: Corpus) -> set[str]:

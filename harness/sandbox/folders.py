@@ -12,13 +12,13 @@ import importlib.machinery
 import itertools
 import os
 import pathlib
-import shutil
 import sys
 from collections.abc import Iterable
 from types import ModuleType
 from typing import Final
 
 from fuzzfarm.harness.sandbox.policy import SHARED, Policy, is_within
+from fuzzfarm.targets.removal import remove_tree
 
 MAX_LINKS: Final = 20_000
 """Entries of a project folder above which it is not mirrored."""
@@ -30,11 +30,6 @@ SHARED_VARIABLE: Final = "FUZZ_SHARED_TMP"
 def of_process(root: str, pid: int) -> pathlib.Path:
     """Return the folder that holds all folders of a child process and of its forks."""
     return pathlib.Path(root, f"{pid:x}")  # short, because a socket's path has at most 107 bytes
-
-
-def remove(folder: pathlib.Path) -> None:
-    """Remove a folder with all that the code under test left in it."""
-    shutil.rmtree(folder, ignore_errors=True)
 
 
 class Folders:
@@ -80,8 +75,8 @@ class Folders:
 
     def discard(self, pid: int) -> None:
         """Remove the folders of a fork that has ended."""
-        remove(self._temporary_of(pid))
-        remove(self._scratch_of(pid))
+        remove_tree(self._temporary_of(pid))
+        remove_tree(self._scratch_of(pid))
 
     def original(self, path: str) -> str:
         """Return the real path that a mirrored one stands for; any other path is returned as it is.
