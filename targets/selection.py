@@ -122,7 +122,7 @@ def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
         return pattern
     if any(name in found.target.subjects for found in targets):
         return pattern
-    entry = attached.entries().get(name)
+    entry = attached.named(name)
     if entry is None or all(found.name != entry.target for found in targets):
         return pattern
     return parse(

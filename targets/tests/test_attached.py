@@ -31,6 +31,31 @@ def test_a_server_is_selected_by_its_name(project: pathlib.Path) -> None:
         entry.secret()
 
 
+@pytest.mark.parametrize("written", ["127.0.0.1:6400", "LocalHost:6400", "[::1]:06400"])
+def test_every_spelling_of_an_address_has_its_settings(project: pathlib.Path, written: str) -> None:
+    project.write_text(STAGING.replace("127.0.0.1:6400", written) + "database = 3\n")
+    for address in ("127.0.0.1:6400", "localhost:6400", "[::1]:6400"):
+        assert attached.at(address, "kv").database == 3
+    assert attached.at("127.0.0.2:6400", "kv") is attached.at("127.0.0.1:6401", "kv") is None
+
+
+def test_a_server_never_gets_the_database_of_another_entry(project: pathlib.Path) -> None:
+    project.write_text(STAGING + STAGING.replace("staging", "scratch") + "database = 3\n")
+    assert select(["kv:agree@staging"], discover())
+    with pytest.raises(FarmError, match=r"scratch\] has the address of .*staging"):
+        select(["kv:agree@scratch"], discover())
+
+
+@pytest.mark.parametrize("value", ['"hunter24711"', "24711"])
+def test_a_password_written_in_place_of_its_variable_is_not_repeated(
+    project: pathlib.Path, value: str
+) -> None:
+    project.write_text(f"{STAGING}password = {value}\n")
+    with pytest.raises(FarmError, match="environment variable") as caught:
+        attached.entries()["staging"].secret()
+    assert "24711" not in str(caught.value)
+
+
 def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
     project.write_text(STAGING)
     with pytest.raises(FarmError, match="unknown subject of path: 'staging'"):
