@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import re
+import sqlite3
 
 import pytest
 
@@ -56,6 +58,36 @@ class Client:
             raise ValueError("no number")
         return int(text)
 '''
+ON_DISK = '''"""A correct store in a file that all processes share."""
+
+import sqlite3
+import time
+
+
+class Client:
+    add = expire = None
+
+    def __init__(self):
+        self.link = sqlite3.connect({path!r}, 60, isolation_level=None, check_same_thread=False)
+        self.link.execute("PRAGMA synchronous = OFF")
+
+    def get(self, key):
+        rows = self.link.execute("SELECT value FROM data WHERE key = ?", (key,)).fetchall()
+        time.sleep(0.0005)  # another client gets a turn
+        return rows[0][0] if rows else None
+
+    def put(self, key, value):
+        self.link.execute("REPLACE INTO data VALUES (?, ?)", (key, value))
+
+    def delete(self, key):
+        self.link.execute("DELETE FROM data WHERE key = ?", (key,))
+'''
+TABLES = """
+PRAGMA journal_mode = WAL;
+CREATE TABLE data (key BLOB PRIMARY KEY, value BLOB);
+CREATE TABLE written (key BLOB);
+CREATE TRIGGER log AFTER INSERT ON data BEGIN INSERT INTO written VALUES (new.key); END;
+"""
 
 
 @pytest.fixture
@@ -77,6 +109,25 @@ def test_a_right_store_passes(farm: Farm) -> None:
     done = farm.fuzz("run", "mine:stress", "--scale", "0.02")
     assert done.code == 0, done.stdout + done.stderr
     assert "400 keys" in done.stdout
+
+
+def test_a_shared_store_keeps_its_data_and_passes(farm: Farm, tmp_path_factory) -> None:
+    """Checks that run at once have separate keys, and DEL is not judged as one atomic step."""
+    path = tmp_path_factory.mktemp("store") / "data.sqlite"
+    (farm.project / "mystore.py").write_text(ON_DISK.format(path=str(path)), encoding="utf-8")
+    theirs = {(key, b"precious") for key in (b"a", b"b", b"c", b"0:0", b"end:0")}
+    with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as link:
+        link.executescript(TABLES)
+        link.executemany("INSERT INTO data VALUES (?, ?)", theirs)
+        link.execute("DELETE FROM written")
+        done = farm.fuzz(
+            *("run", "mine", "mine:stress", "--executions", "60", "--scale", "0.005", "--jobs", "2")
+        )
+        assert done.code == 0, done.stdout + done.stderr
+        assert {*link.execute("SELECT * FROM data")} == theirs
+        prefixes = {tuple(key.split(b":")[:2]) for (key,) in link.execute("SELECT * FROM written")}
+    assert {start for start, _ in prefixes} == {b"fuzzfarm"}
+    assert len(prefixes) >= 3, "each check has a prefix of its own"
 
 
 def test_a_bug_of_the_store_is_found(farm: Farm) -> None:

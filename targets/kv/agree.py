@@ -6,6 +6,7 @@ busy machine may hold up one of them.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import time
 import zlib
@@ -17,14 +18,16 @@ from fuzzfarm.targets.kv import culprits, dialog, repertoire
 from fuzzfarm.targets.kv.choices import Choice, choices, keys_of
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, kind
+from fuzzfarm.targets.kv.confined import confine
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import ENDED_FIELDS, claims, is_excused, terms_of
 from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
 from fuzzfarm.targets.kv.sendable import Said, sendable
 from fuzzfarm.targets.kv.servers import Pair, watched
-from fuzzfarm.targets.kv.shared import Shared, own_only
+from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Hung, Line, Refusal, Reply, encode
 from fuzzfarm.targets.kv.values import FEW
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 
 AGAIN: Final = 2
@@ -70,14 +73,13 @@ def check(data: bytes, pair: Pair) -> None:
     if waits and pair.networked is None:  # nobody can speak while another one waits
         steps = [step for step in steps if not (isinstance(step, Said) and step.waits)]
     for subject in _places(pair, data, short=short, waits=waits):
-        mine = own_only(steps, pair.judge) if isinstance(subject, Shared) else steps
         began_s = time.monotonic()
+        tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
         try:
-            with watched(pair.judge, subject):
-                _compare(mine, pair, subject, short=short and subject is pair.networked)
+            with tidy, watched(pair.judge, subject):
+                _compare(steps, pair, subject, short=short and subject is pair.networked)
         finally:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
-            subject.rest()
 
 
 def _is_too_new(step: Step | Said) -> bool:
@@ -105,7 +107,11 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
 
 
 def _compare(steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool) -> None:
-    prefix = subject.prefix if isinstance(subject, Shared) else b""
+    prefix = b""
+    if isinstance(subject, Shared):
+        steps, load_bytes = confine(steps, pair.judge)
+        subject.admit(load_bytes)
+        prefix = subject.prefix
     match = Match(steps, pair, subject, short, prefix)
     confirmed = repertoire.current().confirmed
     found = match.difference()
@@ -117,7 +123,9 @@ def _compare(steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short
         found = match.difference(last=not left)
     if found is not None:
         confirmed[found[0]] += 1
-        raise Violation(*found)
+        # The name becomes the crash ID, and a malformed reply in it may quote a key.
+        name = found[0].replace(prefix.decode(), "") if prefix else found[0]
+        raise Violation(name, found[1])
 
 
 def _speakers(said: Sequence[Said]) -> int:
@@ -196,7 +204,7 @@ class Match:
     def _may_send(self, said: Said) -> bool:
         """Whether the guards let a changed step through as it is."""
         passed = sendable([said.step], repertoire.current().commands)
-        return said in (own_only(passed, self.pair.judge) if self.prefix else passed)
+        return said in (confine(passed, self.pair.judge)[0] if self.prefix else passed)
 
     @property
     def _sets(self) -> bool:

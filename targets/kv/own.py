@@ -1,16 +1,19 @@
 """A store of yours in its own words: a few functions, and the checks of this target drive it.
 
 What a store has no function for is left out. Every client opens the store for itself, so that many
-can use it at once.
+can use it at once. The store may hold other data: every key gets the prefix of this process.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
+from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.talk import UNKNOWN, Line, Refusal, Reply
+from fuzzfarm.targets.kv.values import FEW
 
 OK: Final = Line(b"OK")
 
@@ -40,10 +43,10 @@ class Own:
         self._clients: dict[int, Store] = {}
 
     def client(self, number: int) -> Store:
-        """The functions of one of the clients."""
+        """Return the functions of one client, which add the prefix to each key."""
         found = self._clients.get(number)
         if found is None:
-            found = self._clients[number] = self._open()
+            found = self._clients[number] = _prefixed(self._open())
         return found
 
     def ask(self, *words: bytes, client: int = 0) -> Reply:
@@ -51,7 +54,8 @@ class Own:
         try:
             return self._answer(self.client(client), *words)
         except ValueError as error:
-            return Refusal(f"ERR {error}".encode())
+            # The text can become part of a crash ID, which must not depend on the process.
+            return Refusal(f"ERR {error}".encode().replace(key_prefix(), b""))
 
     def _answer(self, store: Store, name: bytes, key: bytes, *rest: bytes) -> Reply:
         match name, list(rest):
@@ -74,8 +78,15 @@ class Own:
 
     def clear(self) -> None:
         """Remove the keys that checks use."""
-        for key in (b"a", b"b", b"c"):
+        for key in FEW:
             self.client(0).delete(key)
+
+    def rest(self, keys: Iterable[bytes] = FEW, client: int = 0) -> None:
+        """Remove the keys of a test case that has ended, as far as the store still works."""
+        # Any error here would hide the failure that broke the store.
+        with contextlib.suppress(Exception):
+            for key in keys:
+                self.client(client).delete(key)
 
     @staticmethod
     def _counts(store: Store, name: bytes, key: bytes) -> bool:
@@ -83,3 +94,14 @@ class Own:
         if name == b"DEL":
             store.delete(key)
         return there
+
+
+def _prefixed(store: Store) -> Store:
+    add, expire = store.add, store.expire
+    return Store(
+        get=lambda key: store.get(key_prefix() + key),
+        put=lambda key, value: store.put(key_prefix() + key, value),
+        delete=lambda key: store.delete(key_prefix() + key),
+        add=None if add is None else lambda key, more: add(key_prefix() + key, more),
+        expire=None if expire is None else lambda key, life_s: expire(key_prefix() + key, life_s),
+    )

@@ -107,7 +107,12 @@ def _leaves(command: Command, words: Sequence[bytes]) -> bool:
 
 def may_wait(words: Sequence[bytes]) -> bool:
     """Whether a command that can wait does so: some do only when they are told to."""
-    return words[0].upper() not in _READS or b"BLOCK" in map(bytes.upper, words)
+    return words[0].upper() not in _READS or any(map(_is_block, words))
+
+
+def _is_block(word: bytes) -> bool:
+    """Return whether a word is the option BLOCK, which Redis reads only up to a zero byte."""
+    return word.partition(b"\0")[0].upper() == b"BLOCK"
 
 
 def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
@@ -115,7 +120,7 @@ def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
     changed = list(words)
     if words[0].upper() in _READS:
         for place, word in enumerate(words[:-1], 1):
-            if word.upper() == b"BLOCK":
+            if _is_block(word):
                 changed[place] = _at_most(words[place], 1000)
         return tuple(changed)
     place = 1 if words[0].upper() in _FIRST else -1

@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv import commands, repertoire
 from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal, Talk
+from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Refusal, Talk
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.process import KILLED, ServerProcess, StartError
 from fuzzfarm.targets.world.stuck import FROZEN, Patience, Undecided, disturbed
@@ -102,9 +102,9 @@ class Private(Speakers):
         """The last lines that it printed, so many at most."""
         return "" if self._process is None else self._process.last_words(lines)
 
-    def connect(self) -> Talk:
+    def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection, to a new server if there is none."""
-        return Talk((HOST, self._running().port))
+        return Talk((HOST, self._running().port), patience_s)
 
     def forget(self) -> None:
         """Start a server of this process's own when it needs one."""

@@ -1,34 +1,34 @@
-"""A running server of the user's, which others use as well: the farm touches keys of its own only.
+"""A running server of the user's, which holds other data: the farm touches only its own keys.
 
-They begin with `fuzzfarm:` and the id of the process, so that several workers do not meet. What a
-command would read or write is asked from the judge before it is sent.
+Every check connects through `Shared.connect`, and calls `admit` or `require_room` before it writes.
 """
 
 from __future__ import annotations
 
 import contextlib
-import os
-from collections.abc import Callable, Sequence
+import re
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.targets import attached
-from fuzzfarm.targets.attached import Attached
+from fuzzfarm.targets.attached import TABLE, Attached
 from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kv.dialog import Step
-from fuzzfarm.targets.kv.play import Server
-from fuzzfarm.targets.kv.sendable import Said
+from fuzzfarm.targets.kv import headroom
+from fuzzfarm.targets.kv.headroom import Headroom, optional
+from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal, Reply, Talk
+from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
+from fuzzfarm.targets.remarks import remark
 from fuzzfarm.targets.world.stuck import Undecided
 
-OWN: Final = b"fuzzfarm:"
-"""Prefix of the names of all keys that the farm writes."""
-SEES_ALL: Final = frozenset({"KEYS", "SCAN"})
-"""Commands that see the keys of others."""
-BY_PATTERN: Final = frozenset({"SORT", "SORT_RO"})
-"""Commands that read keys by a pattern, behind BY or GET."""
-
+SCAN_COUNT: Final = 1000
+"""Keys that the server examines for one SCAN, which takes it about a millisecond."""
+MAX_IDLE_SCANS: Final = 1000
+"""Calls of SCAN without a leftover after which the search ends, so that a worker starts soon."""
+NO_ROOM: Final = "inputs not sent because the server is close to its memory limit"
+UNKNOWN_ROOM: Final = "inputs sent although the server does not report its memory limit"
+_INFO: Final = (b"INFO", b"memory")
 
 CONDITIONS: Final = frozenset(
     {
@@ -51,8 +51,10 @@ class _Heeding(Talk):
     """A connection to a server of the user's, whose condition may end a dialog: then all of its
     connections are given up, or the replies that follow would be taken for those to the next."""
 
-    def __init__(self, address: tuple[str, int], give_up: Callable[[], None]) -> None:
-        super().__init__(address)
+    def __init__(
+        self, address: tuple[str, int], patience_s: float, give_up: Callable[[], None]
+    ) -> None:
+        super().__init__(address, patience_s)
         self._give_up = give_up
 
     def read(self) -> Reply:
@@ -70,41 +72,74 @@ class Shared(Speakers):
     """A server at an address."""
 
     def __init__(self, address: str) -> None:
-        """FarmError when nothing answers, or when it refuses the user or the database."""
+        """Raise FarmError unless the server accepts the login and has memory for small inputs."""
         super().__init__()
         host, _, port = address.rpartition(":")
         self.address = host.strip("[]"), int(port)
         self.name = address
         self._entry = attached.at(address, "kv") or Attached(address, "kv", address)
+        self._unreported: Headroom | None = None
+        """Headroom of a server that does not report it. Any other is asked before each input."""
         try:
-            self._forget_the_dead()
+            self._must_agree(self.ask(b"DEL", self.prefix))
+            self._delete_leftovers()
+            info = optional(self._ask_apart, *_INFO)
+            if headroom.reported(info) is None:
+                declared_mib = self._entry.free_memory_mib
+                self._unreported = headroom.unreported(self._ask_apart, info, declared_mib)
+            self._must_fit(self._headroom(), "even a small input", 0)
             self._must_agree(self.ask(b"SET", self.prefix, b""))
             self._must_agree(self.ask(b"DEL", self.prefix))
         except Undecided as error:
             raise FarmError(f"{address}: {error}; mend that first") from None
         except (Closed, Hung) as error:
             raise FarmError(
-                f"no server answers at {address}: {error or 'it closes the connection'}; "
+                f"no server answers at {address}: {str(error) or 'it closes the connection'}; "
                 "start it first"
             ) from None
-        self.hang_up_all()
+        finally:
+            self.hang_up_all()
 
     @property
     def prefix(self) -> bytes:
         """Prefix of the keys of this process."""
-        return OWN + b"%d:" % os.getpid()
+        return key_prefix()
 
-    def connect(self) -> Talk:
-        """Open a connection to the database that is meant, as the user who is."""
-        found = _Heeding(self.address, self.hang_up_all)
+    def connect(self, patience_s: float = PATIENCE_S) -> Talk:
+        """Open a connection with the configured login and database.
+
+        AUTH and SELECT last for one connection, so no other code may connect to this server.
+        """
         entry = self._entry
-        secret = entry.secret().encode()
-        if secret:
-            user = (entry.user.encode(),) if entry.user else ()
-            self._must_agree(found.ask(b"AUTH", *user, secret))
-        if entry.database:
-            self._must_agree(found.ask(b"SELECT", b"%d" % entry.database))
-        return found
+        secret = entry.secret().encode("utf-8", "surrogateescape")
+        talk = _Heeding(self.address, patience_s, self.hang_up_all)
+        try:
+            if secret or entry.user:
+                user = (entry.user.encode(),) if entry.user else ()
+                reply = _without_secret(talk.ask(b"AUTH", *user, secret), secret)
+                self._must_agree(reply, "the login", "user and password")
+            if entry.database:
+                reply = talk.ask(b"SELECT", b"%d" % entry.database)
+                self._must_agree(reply, f"database {entry.database}", "database and login")
+        except BaseException:
+            talk.close()
+            raise
+        return talk
+
+    def admit(self, load_bytes: int = 0) -> None:
+        """Raise Undecided unless the server has memory for an input of this load right now."""
+        room = self._headroom()
+        if not room.fits(load_bytes):
+            raise Undecided(NO_ROOM)
+        if not room.is_known:
+            remark(UNKNOWN_ROOM)
+
+    def require_room(self, what: str, load_bytes: int, fix: str) -> None:
+        """Raise FarmError unless the server is known to have memory for the load of a scenario."""
+        room = self._headroom()
+        if not room.is_known:
+            raise FarmError(f"{self.name}: {room.objection(what, load_bytes)}")
+        self._must_fit(room, what, load_bytes, fix)
 
     def clear(self) -> None:
         """Delete the keys of this process. FarmError when nobody answers: what came before has told
@@ -117,12 +152,18 @@ class Shared(Speakers):
                 f"the server at {self.name} does not answer any more; start it again"
             ) from error
 
-    def sweep(self) -> None:
-        """Delete all keys of this process, whatever their names."""
-        found = self.ask(b"KEYS", self.prefix + b"*")
-        for key in found if isinstance(found, list) else ():
-            if isinstance(key, bytes):
-                self.ask(b"DEL", key)
+    def delete(self, pipelines: Iterable[Sequence[bytes]]) -> None:
+        """Send pipelines of encoded DEL commands, as far as the server still accepts them.
+
+        An error here would hide the failure of the scenario. The next run deletes what is left.
+        """
+        try:
+            for requests in pipelines:
+                self.talk(0).send(b"".join(requests))
+                for _ in requests:
+                    self.talk(0).read()
+        except (Closed, Hung, Malformed, Undecided):
+            self.hang_up_all()
 
     def examine(self) -> tuple[str, str]:
         """Whether it still answers."""
@@ -139,41 +180,59 @@ class Shared(Speakers):
         with contextlib.suppress(Undecided):
             self.clear()
 
-    def _must_agree(self, reply: Reply) -> None:
+    def _headroom(self) -> Headroom:
+        room = self._unreported or headroom.reported(self.ask(*_INFO))
+        if room is None:
+            raise FarmError(f"{self.name} no longer reports its memory in INFO; run again")
+        return room
+
+    def _must_fit(self, room: Headroom, what: str, load_bytes: int, fix: str = "") -> None:
+        if not room.fits(load_bytes):
+            alternative = f", or {fix}" if fix else ""
+            raise FarmError(f"{self.name}: {room.objection(what, load_bytes)}{alternative}")
+
+    def _must_agree(
+        self, reply: Reply, what: str = "the farm's keys", settings: str = "user and password"
+    ) -> None:
         if isinstance(reply, Refusal):
-            raise FarmError(f"the server at {self.name} says: {reply.decode('utf-8', 'replace')}")
+            raise FarmError(
+                f"the server at {self.name} rejects {what}: "
+                f"{reply.decode('utf-8', 'replace').rstrip('.')}; "
+                f"check {settings} in [{TABLE}.NAME]"
+            )
 
-    def _forget_the_dead(self) -> None:
-        """Delete what workers left that were killed in the middle of a dialog."""
-        found = self.ask(b"KEYS", OWN + b"*")
-        for key in found if isinstance(found, list) else ():
-            pid = key[len(OWN) :].partition(b":")[0] if isinstance(key, bytes) else b""
-            if isinstance(key, bytes) and pid.isdigit() and not _is_alive(int(pid)):
-                self.ask(b"DEL", key)
+    def _ask_apart(self, *words: bytes) -> Reply:
+        """Send a command on a new connection, which an unknown command may leave unusable."""
+        with contextlib.closing(self.connect()) as talk:
+            return talk.ask(*words)
+
+    def _delete_leftovers(self) -> None:
+        """Delete the keys of workers that were killed, if the server has SCAN."""
+        cursor, idle = b"0", 0
+        options = (b"MATCH", OWN + b"*", b"COUNT", b"%d" % SCAN_COUNT)
+        with contextlib.closing(self.connect()) as talk:
+            while idle < MAX_IDLE_SCANS:
+                match optional(talk.ask, b"SCAN", cursor, *options):
+                    case [bytes(cursor), list(found)]:
+                        keys = [key for key in found if isinstance(key, bytes)]
+                    case _:
+                        return
+                idle += not self._unlink([*filter(is_left_over, keys)])
+                if cursor == b"0":
+                    return
+
+    def _unlink(self, keys: list[bytes]) -> bool:
+        """Delete keys, in the background where the server can. Return whether any existed."""
+        if not keys:
+            return False
+        deleted = optional(self._ask_apart, b"UNLINK", *keys)
+        if not isinstance(deleted, int):
+            deleted = self.ask(b"DEL", *keys)
+        return isinstance(deleted, int) and deleted > 0
 
 
-def own_only(steps: Sequence[Step | Said], judge: Server) -> list[Step | Said]:
-    """The steps that touch no keys but those that the farm names."""
-    return [step for step in steps if not isinstance(step, Said) or _is_own(step, judge)]
-
-
-def _is_own(said: Said, judge: Server) -> bool:
-    name, words = said.command.name, said.step.words
-    if name in SEES_ALL:
-        return False
-    if name in BY_PATTERN and {b"BY", b"GET"} & {word.upper() for word in words}:
-        return False
-    if not said.command.arguments:
-        return True
-    keys = judge.ask(b"COMMAND", b"GETKEYS", *words)
-    return isinstance(keys, list) and all(key in NAMES for key in keys)
-
-
-def _is_alive(pid: int) -> bool:
-    try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return False
-    except OSError:  # it is somebody else's
-        return True
-    return True
+def _without_secret(reply: Reply, secret: bytes) -> Reply:
+    """Remove the password from an error: a server without AUTH quotes the arguments, maybe cut."""
+    if not isinstance(reply, Refusal) or not secret:
+        return reply
+    return Refusal(re.split(rb"['\"`]", reply.replace(secret, b"***"))[0].rstrip())

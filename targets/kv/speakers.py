@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from fuzzfarm.targets.kv.talk import Closed, Hung, Reply, Talk
+from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Reply, Talk
 
 
 class Speakers:
@@ -14,7 +14,7 @@ class Speakers:
         self._talks: dict[int, Talk] = {}
         self._pid = os.getpid()
 
-    def connect(self) -> Talk:
+    def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection. Closed when nobody takes it."""
         raise NotImplementedError
 

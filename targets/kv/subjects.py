@@ -78,7 +78,7 @@ def installed() -> Pair:
 
 
 def at_address(address: str) -> Pair:
-    """The server that runs at `host:port`. FarmError unless it has an empty database for us."""
+    """Attach to the server at `host:port`. Raise FarmError if it cannot be tested safely."""
     server = Shared(address)
     return Pair(server, judge(), server)
 

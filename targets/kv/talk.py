@@ -190,6 +190,11 @@ class Talk(Replies):
         except OSError as error:
             raise Closed(str(error)) from None
 
+    def detach(self) -> socket.socket:
+        """Return the socket to a caller that reads and closes it from now on."""
+        self._closing.detach()
+        return self._socket
+
     def close(self) -> None:
         """End the connection."""
         self._closing()

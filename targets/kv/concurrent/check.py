@@ -16,6 +16,7 @@ from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import HOST, Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.remarks import remark
 
@@ -40,8 +41,9 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
     if isinstance(subject, Own):
 
         def with_threads(plan: Plan) -> lin.History:
-            subject.clear()
-            return threads.play(plan, subject)
+            with cleaning(subject.rest):
+                subject.clear()
+                return threads.play(plan, subject)
 
         return with_threads
     server = subject.networked
@@ -51,11 +53,10 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
     def with_connections(plan: Plan) -> lin.History:
         server.clear()  # it may be another one from then on, at another port
         if isinstance(server, Private):
-            history = _crowd(server, (HOST, server.port)).play(plan, b"")
-        else:
-            history = _crowd(server, server.address).play(plan, server.prefix)
-        server.rest()
-        return history
+            return _crowd(server, (HOST, server.port)).play(plan, server, b"")
+        server.admit()
+        with cleaning(server.rest):
+            return _crowd(server, server.address).play(plan, server, server.prefix)
 
     return with_connections
 

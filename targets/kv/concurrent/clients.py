@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import selectors
-import socket
 import time
 import weakref
 from collections.abc import Callable, Sequence
@@ -13,6 +12,7 @@ from detangle import lin
 
 from fuzzfarm.targets.kv.concurrent.history import plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
+from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Refusal, Replies, Reply, encode
 from fuzzfarm.targets.world.stuck import Undecided
 
@@ -23,10 +23,9 @@ PATIENCE_S: Final = 5.0
 class Client(Replies):
     """One connection that never waits by itself."""
 
-    def __init__(self, address: tuple[str, int]) -> None:
+    def __init__(self, server: Speakers) -> None:
         super().__init__()
-        self.socket = socket.create_connection(address, timeout=PATIENCE_S)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = server.connect(PATIENCE_S).detach()
         weakref.finalize(self, self.socket.close)  # a crowd is kept as long as its process
 
     def more(self) -> None:
@@ -48,10 +47,10 @@ class Crowd:
         self._heed = heed
         self._clients: list[Client] = []
 
-    def play(self, plan: Plan, prefix: bytes) -> lin.History:
-        """Outcome of a plan. `prefix` goes before the names of keys."""
+    def play(self, plan: Plan, server: Speakers, prefix: bytes) -> lin.History:
+        """Play a plan and return its history. `prefix` goes before the names of keys."""
         while len(self._clients) < len(plan):
-            self._clients.append(Client(self.address))
+            self._clients.append(Client(server))
         history = lin.History()
         left = [list(reversed(commands)) for commands in plan]
         opened: dict[int, lin.Operation] = {}
@@ -68,7 +67,7 @@ class Crowd:
                         reply = self._clients[number].read()
                     except (Closed, OSError):
                         selector.unregister(key.fileobj)
-                        self._lose(number, opened, history)
+                        self._lose(number, opened, history, server)
                         continue
                     if self._heed is not None:
                         try:
@@ -83,7 +82,7 @@ class Crowd:
                     self._next(number, left[number], opened, history, prefix)
                     end_s = time.monotonic() + PATIENCE_S
             for number in list(opened):
-                self._lose(number, opened, history)
+                self._lose(number, opened, history, server)
         return history
 
     def close(self) -> None:
@@ -108,10 +107,12 @@ class Crowd:
         opened[number] = history.invoke(number, words[0].decode(), words)
         self._clients[number].socket.sendall(encode(sent))
 
-    def _lose(self, number: int, opened: dict[int, lin.Operation], history: lin.History) -> None:
+    def _lose(
+        self, number: int, opened: dict[int, lin.Operation], history: lin.History, server: Speakers
+    ) -> None:
         """Note that nobody knows what became of a command; the client is replaced."""
         operation = opened.pop(number, None)
         if operation is not None:
             history.info(operation)
         self._clients[number].socket.close()
-        self._clients[number] = Client(self.address)
+        self._clients[number] = Client(server)

@@ -22,6 +22,8 @@ BUDGET: Final = 200_000
 State = tuple[str, Hashable]
 """Type and value of a key."""
 NOTHING: Final[State] = ("none", None)
+DONE: Final = "done"
+"""Output of a command that has taken effect and reports no result."""
 
 
 class TooManyOrders(Exception):
@@ -40,7 +42,7 @@ class Commands(lin.Model):
     def step(self, state: State, op: lin.Operation) -> tuple[bool, State]:
         """Whether the reply fits the state, and the state after the command."""
         expected, after = _step(state, op.arg)
-        return op.status != lin.OK or op.output == expected, after
+        return op.status != lin.OK or op.output in (expected, DONE), after
 
     def partition(self, operations: Sequence[lin.Operation]) -> list[list[lin.Operation]]:
         """The operations key by key."""

@@ -6,7 +6,7 @@ import threading
 
 from detangle import lin
 
-from fuzzfarm.targets.kv.concurrent.history import plain
+from fuzzfarm.targets.kv.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal
@@ -25,6 +25,9 @@ def play(plan: Plan, store: Own) -> lin.History:
             with lock:
                 if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
                     history.fail(operation)
+                elif words[0] == b"DEL" and isinstance(reply, int):
+                    # The count comes from a `get` before the `delete`, and the two are not atomic.
+                    history.ok(operation, DONE)
                 else:
                     history.ok(operation, plain(reply))
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Sequence
+from typing import Final
 
 from hypothesis import reject
 from hypothesis.stateful import RuleBasedStateMachine
@@ -10,12 +12,34 @@ from hypothesis.stateful import RuleBasedStateMachine
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.machine.guarded import Guarded
 from fuzzfarm.targets.kv.machine.steps import Steps, Store, prefixed, words
+from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Reply
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.world.clock import Clock, RealClock
+
+LARGE_BYTES: Final = 1 << 16
+"""Size of a command before which a user's server is asked for its free memory again."""
+COPIES: Final = 4
+"""Bytes of memory for each byte that was sent: strings grow by doubling, and replies copy them."""
+
+
+class Tidy(Steps):
+    """The machine on a store that holds other data. Each test case removes its keys."""
+
+    store: Own | Shared
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._cleanup = contextlib.ExitStack()
+        self._cleanup.enter_context(cleaning(self.store.rest))
+
+    def teardown(self) -> None:
+        """Remove the keys of this test case."""
+        self._cleanup.close()
 
 
 class Served(Steps):
@@ -35,16 +59,28 @@ class Served(Steps):
     def asked(self, words: Sequence[bytes]) -> Reply:
         """The reply to a command. Violation when the server is gone by itself; if somebody else
         ended it, the test case shows nothing."""
-        if isinstance(self.store, Shared):
-            words = prefixed(words, self.store.prefix)
         replies: list[Reply] = []
         with watched(self.store):
             replies.append(super().asked(words))
         return replies[0] if replies else reject()
 
-    def teardown(self) -> None:
-        """Leave nothing behind in a server of the user's."""
-        self.store.rest()
+
+class Attached(Tidy, Served):
+    """The machine on a server of the user's."""
+
+    store: Shared
+    _sent_bytes = 0
+
+    def asked(self, words: Sequence[bytes]) -> Reply:
+        """Send a command with prefixed keys. Reject the test case if the server lacks memory."""
+        size = sum(map(len, words))
+        is_admitted = self._sent_bytes > 0 and size < LARGE_BYTES
+        self._sent_bytes += size
+        if not is_admitted:
+            with watched(self.store):
+                self.store.admit(COPIES * self._sent_bytes)
+                is_admitted = True
+        return super().asked(prefixed(words, self.store.prefix)) if is_admitted else reject()
 
 
 def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
@@ -57,4 +93,7 @@ def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
         return store, RealClock()
 
     terms = {"make": staticmethod(make), "lacks": set(), "commands": words()}
-    return type("StoreMachine", (Served if isinstance(subject, Pair) else Steps,), terms)
+    kind: type[Steps] = Served if isinstance(subject, Pair) else Steps
+    if isinstance(store, Own | Shared):
+        kind = Tidy if isinstance(store, Own) else Attached
+    return type("StoreMachine", (kind,), terms)

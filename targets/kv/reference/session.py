@@ -207,7 +207,9 @@ class Session:
     def _info(self) -> bytes:
         assert self._store is not None  # `_own` asked
         lines = ("redis_version:7.2.4", "redis_mode:embedded", "server_name:fuzzfarm")
-        return "\r\n".join([*lines, f"used_memory:{self._store.used_bytes}", ""]).encode()
+        settings = self._tenants.settings
+        limit = (f"maxmemory:{settings.memory_bytes}", f"maxmemory_policy:{settings.eviction}")
+        return "\r\n".join([*lines, f"used_memory:{self._store.used_bytes}", *limit, ""]).encode()
 
 
 def encode(reply: Reply) -> bytes:

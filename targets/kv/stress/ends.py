@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from typing import Final
 
+from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.speakers import Speakers
+from fuzzfarm.targets.kv.stress.storm import KEY_BYTES, TOGETHER
 from fuzzfarm.targets.kv.talk import Talk, encode
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 
 KEYS: Final = 1000
@@ -17,14 +22,30 @@ LATE_MS: Final = 200
 """and so much too late."""
 
 
-def ends(address: tuple[str, int], scale: float, prefix: bytes) -> str:
-    """1,000 keys with ends between 100 and 500 ms; how far off each end was seen, at most."""
-    talk = Talk(address)
+def ends(server: Speakers, scale: float) -> str:
+    """Let 1,000 keys expire after 100 to 500 ms, and return how far off they were at most."""
     count = max(10, int(KEYS * scale))
+    prefix = server.prefix if isinstance(server, Shared) else b""
     lives = {
         b"%bend:%d" % (prefix, number): SHORTEST_MS + number * (LONGEST_MS - SHORTEST_MS) // count
         for number in range(count)
     }
+    with contextlib.ExitStack() as stack:
+        if isinstance(server, Shared):
+            # Half of it is for the pipeline, which holds all commands at once.
+            server.require_room("scenario ends", 2 * KEY_BYTES * count, "lower --scale")
+            stack.enter_context(cleaning(lambda: _delete(server, list(lives))))
+        off_ms = _watch(stack.enter_context(contextlib.closing(server.connect())), lives)
+    return f"{count:,} keys, gone at most {off_ms:.0f} ms off"
+
+
+def _delete(server: Shared, keys: list[bytes]) -> None:
+    starts = range(0, len(keys), TOGETHER)
+    server.delete([encode((b"DEL", *keys[first : first + TOGETHER]))] for first in starts)
+
+
+def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
+    """Set keys with these times to live in milliseconds, and return the largest error."""
     before_s = time.monotonic()
     talk.send(b"".join(encode((b"SET", key, b"x", b"PX", b"%d" % ms)) for key, ms in lives.items()))
     for _ in lives:
@@ -48,5 +69,4 @@ def ends(address: tuple[str, int], scale: float, prefix: bytes) -> str:
                     raise Violation("stress: ends: a key is gone before its end", f"{life_ms} ms")
         left = [key for key, is_there in zip(left, there, strict=True) if is_there]
         looked_s = asked_s
-    talk.close()
-    return f"{count:,} keys, gone at most {max(errors):.0f} ms off"
+    return max(errors)

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.reference.session import password_of
-from fuzzfarm.targets.kv.servers import HOST, Private
+from fuzzfarm.targets.kv.servers import Private
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
-from fuzzfarm.targets.kv.talk import Refusal, Talk, encode
+from fuzzfarm.targets.kv.talk import Refusal, encode
 from fuzzfarm.targets.oracles import Violation
 
 Configured = Callable[[Mapping[str, Any]], Private]
@@ -35,9 +35,9 @@ def compression(start: Configured, scale: float) -> str:
         server = start({"memory": "0", "compression": way, "compress_from_bytes": 64})
         values = list(_values(max(10, int(VALUES * scale))))
         pairs = [(b"c%d" % number, value) for number, value in enumerate(values)]
-        flood((HOST, server.port), [_written(pairs)], f"compression, {way}")
+        flood(server, [_written(pairs)], f"compression, {way}")
         used = _used_bytes(server)
-        flood((HOST, server.port), [_read(pairs)], f"compression, {way}, read back")
+        flood(server, [_read(pairs)], f"compression, {way}, read back")
         server.stop()
         told.append(f"{way} {sum(map(len, values)) / used:.1f}:1")
     return ", ".join(told)
@@ -48,12 +48,11 @@ def tenants(start: Configured, scale: float) -> str:
     server = start({"password": SECRET, "tenants": True})
     hosts = [b"shop.example-%d" % number for number in range(TENANTS)]
     writes = max(10, int(WRITES * scale))
-    address = (HOST, server.port)
     own = {host: [(b"t%d" % n, b"%d of %b" % (n, host)) for n in range(writes)] for host in hosts}
     for play, what in ((_written, "tenants"), (_read, "tenants, read back")):
         exchanges = [_entered(host, play(pairs)) for host, pairs in own.items()]
-        flood(address, exchanges, what)
-    stranger = Talk(address)
+        flood(server, exchanges, what)
+    stranger = server.connect()
     for host, other in itertools.pairwise(hosts):
         password = password_of(SECRET, other)
         for refused in ((b"GET", b"t0"), (b"AUTH", host, password), (b"GET", b"t0")):
@@ -66,7 +65,7 @@ def tenants(start: Configured, scale: float) -> str:
 
 def memory(server: Private, scale: float) -> str:
     """A server of 10 MB is filled until it refuses: then old data stays as it was."""
-    talk = Talk((HOST, server.port))
+    talk = server.connect()
     kept: list[int] = []
     refused = 0
     value = random.Random(1).randbytes(VALUE_BYTES)

@@ -8,18 +8,23 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import re
 import selectors
 import socket
 import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kv.shared import Shared, heed
+from fuzzfarm.targets.kv.speakers import Speakers
+from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
 from fuzzfarm.targets.oracles import Violation
 
 PATIENCE_S: Final = 30.0
 """Wall seconds without a byte after which a server does not answer any more."""
 CONNECT_S: Final = 10.0
 _READ_BYTES: Final = 1 << 18
+_ERROR: Final = re.compile(rb"^-(.+)\r$", re.MULTILINE)
 Exchange = tuple[bytes, bytes, int]
 """Commands that are sent together, the bytes of the right replies, and how many they are."""
 
@@ -46,7 +51,7 @@ class _Client:
     received: bytearray = dataclasses.field(default_factory=bytearray)
 
 
-def flood(address: tuple[str, int], clients: Sequence[Iterator[Exchange]], what: str) -> Load:
+def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) -> Load:
     """Play the exchanges of all clients at once. Violation for a reply that is not the right one.
 
     `what` is the scenario, for the name of a crash.
@@ -55,17 +60,18 @@ def flood(address: tuple[str, int], clients: Sequence[Iterator[Exchange]], what:
     commands = 0
     with selectors.DefaultSelector() as selector, contextlib.ExitStack() as opened:
         for exchanges in clients:
-            client = _Client(_connected(address, what), exchanges)
+            client = _Client(_connected(server, what), exchanges)
             opened.callback(client.connection.close)
-            commands += _next(client)
-            selector.register(client.connection, selectors.EVENT_READ, client)
+            if count := _next(client):
+                commands += count
+                selector.register(client.connection, selectors.EVENT_READ, client)
         while selector.get_map():
             ready = selector.select(PATIENCE_S)
             if not ready:
                 raise Violation(f"stress: {what}: no reply in time", f"after {commands} commands")
             for key, _ in ready:
                 client = key.data
-                if not _is_answered(client, what):
+                if not _is_answered(client, what, is_shared=isinstance(server, Shared)):
                     continue
                 count = _next(client)
                 commands += count
@@ -74,13 +80,11 @@ def flood(address: tuple[str, int], clients: Sequence[Iterator[Exchange]], what:
     return Load(commands, time.monotonic() - began_s, time.process_time() - used_s)
 
 
-def _connected(address: tuple[str, int], what: str) -> socket.socket:
+def _connected(server: Speakers, what: str) -> socket.socket:
     try:
-        connection = socket.create_connection(address, timeout=CONNECT_S)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    except OSError as error:
+        return server.connect(CONNECT_S).detach()
+    except (Closed, Hung) as error:
         raise Violation(f"stress: {what}: a client is turned away", str(error)) from None
-    return connection
 
 
 def _next(client: _Client) -> int:
@@ -94,7 +98,7 @@ def _next(client: _Client) -> int:
     return count
 
 
-def _is_answered(client: _Client, what: str) -> bool:
+def _is_answered(client: _Client, what: str, *, is_shared: bool) -> bool:
     """Whether all replies have come, which have to be the right ones."""
     try:
         data = client.connection.recv(_READ_BYTES)
@@ -107,6 +111,8 @@ def _is_answered(client: _Client, what: str) -> bool:
     if len(received) < len(client.expected):
         return False
     if received != client.expected:
+        for line in _ERROR.findall(received) if is_shared else ():
+            heed(Refusal(line))
         place = next(
             (
                 at

@@ -6,6 +6,7 @@ import time
 from typing import Final
 
 from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.threads import at_once
 
@@ -19,23 +20,34 @@ def storm(store: Own, scale: float) -> str:
     """20 clients write 1,000 keys each at once; then each reads all of its own."""
     keys = max(1, int(KEYS * scale))
     began_s = time.monotonic()
+    left = [range(0)] * CLIENTS  # for each client, the numbers of the keys that it has to delete
 
     def write(number: int) -> None:
         put = store.client(number).put
         for key in range(keys):
+            if is_ending():
+                return
+            left[number] = range(key + 1)
             put(b"%d:%d" % (number, key), b"value %d" % key)
 
     def read(number: int) -> None:
         client = store.client(number)
-        for key in range(keys):
+        for key in left[number]:
+            if is_ending():
+                return
             name = b"%d:%d" % (number, key)
             found = client.get(name)
             if found != b"value %d" % key:
                 raise Violation("stress: storm: a value is lost or wrong", f"{name!r}: {found!r}")
             client.delete(name)
+            left[number] = left[number][1:]
 
-    at_once(CLIENTS, write)
-    at_once(CLIENTS, read)
+    def delete(number: int) -> None:
+        store.rest((b"%d:%d" % (number, key) for key in left[number]), number)
+
+    with cleaning(lambda: at_once(CLIENTS, delete)) as is_ending:
+        at_once(CLIENTS, write)
+        at_once(CLIENTS, read)
     rate = 3 * CLIENTS * keys / (time.monotonic() - began_s)
     return f"{CLIENTS * keys:,} keys, {rate:,.0f} calls/s"
 
@@ -47,11 +59,12 @@ def ends(store: Own, scale: float) -> str:
         return "left out: this store knows no ends"
     count = max(5, int(100 * scale))
     lives = {b"end:%d" % number: 0.1 + 0.4 * number / count for number in range(count)}
-    for key, life_s in lives.items():
-        client.put(key, b"x")
-        client.expire(key, life_s)
-    time.sleep(max(lives.values()) + LATE_S)
-    late = [key for key in lives if client.get(key) is not None]
+    with cleaning(lambda: store.rest(lives)):
+        for key, life_s in lives.items():
+            client.put(key, b"x")
+            client.expire(key, life_s)
+        time.sleep(max(lives.values()) + LATE_S)
+        late = [key for key in lives if client.get(key) is not None]
     if late:
         raise Violation("stress: ends: a key outlives its end", f"{len(late)} of {count}")
     return f"{count} keys, all gone {LATE_S * 1000:.0f} ms behind their ends"

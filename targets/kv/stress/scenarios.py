@@ -6,13 +6,15 @@ import pathlib
 from typing import Final
 
 from fuzzfarm.targets import scenario
+from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kv.own import Own
-from fuzzfarm.targets.kv.servers import HOST, Pair, Private
+from fuzzfarm.targets.kv.servers import Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.kv.talk import Refusal
+from fuzzfarm.targets.world.stuck import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
 NOT_HERE: Final = "left out: this server cannot be told to"
@@ -46,13 +48,14 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
     server = pair.networked
     play = {"storm": storm, "ends": ends}[name]
     if isinstance(server, Shared):
-        told = play(server.address, scale, server.prefix)
-        server.sweep()
-        return told
+        try:
+            return play(server, scale)
+        except Undecided as condition:  # a suite that stopped half-way must not pass
+            raise FarmError(f"{server.name}: {condition}; fix that and run again") from None
     if not isinstance(server, Private):
         return "left out: this release has no server"
     server.clear()
-    told = f"{play((HOST, server.port), scale, b'')}; {_memory_of(server)}"
+    told = f"{play(server, scale)}; {_memory_of(server)}"
     server.clear()
     return told
 

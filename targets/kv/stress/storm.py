@@ -2,41 +2,81 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import contextlib
+from collections.abc import Callable, Iterator
 from typing import Final
 
+from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
-from fuzzfarm.targets.kv.talk import encode
+from fuzzfarm.targets.kv.talk import Closed, Hung, encode
+from fuzzfarm.targets.leftovers import cleaning
 
 CLIENTS: Final = 100
 KEYS: Final = 10_000
 """Keys of each client at scale 1."""
 TOGETHER: Final = 100
 """Commands that a client sends at once."""
+KEY_BYTES: Final = 200
+"""Memory for one small key. Redis 7.0 takes about 110 bytes, and more while it rehashes."""
+CLIENT_BYTES: Final = 1 << 16
+"""Memory for the buffers of one connection."""
 _WHO: Final = b"\0\0"
 """Place of a client's number in what all of them send."""
+_NAMES: Final = tuple(b"%02d" % number for number in range(CLIENTS))
+_LOOK_EVERY: Final = 20
+"""Exchanges between two questions to a user's server about its free memory."""
+Block = list[tuple[bytes, bytes]]
+"""Keys and values that a client sends at once."""
 
 
-def storm(address: tuple[str, int], scale: float, prefix: bytes) -> str:
-    """100 clients write 10,000 keys each, and read some meanwhile; then each key is read."""
+def storm(server: Speakers, scale: float) -> str:
+    """Have 100 clients write 10,000 keys each and read some meanwhile, then read every key."""
     keys = max(TOGETHER, int(KEYS * scale))
+    if not isinstance(server, Shared):
+        return _play(server, _blocks(b"", keys), lambda _: True)
+    load_bytes = CLIENTS * (keys * KEY_BYTES + CLIENT_BYTES)
+    server.require_room("scenario storm", load_bytes, "lower --scale")
+    blocks = _blocks(server.prefix, keys)
+    sent = reached = 0
+
+    def goes_on(block: int) -> bool:
+        nonlocal sent, reached
+        sent, reached = sent + 1, max(reached, block + 1)
+        if sent % _LOOK_EVERY == 0:  # other clients may have taken the memory meanwhile
+            with contextlib.suppress(Closed, Hung):  # the flood reports a server that is gone
+                server.require_room("the rest of scenario storm", 0, "lower --scale")
+        return not is_ending()
+
+    with cleaning(lambda: server.delete(map(_deletes, blocks[:reached]))) as is_ending:
+        return _play(server, blocks, goes_on)
+
+
+def _play(server: Speakers, blocks: list[Block], goes_on: Callable[[int], bool]) -> str:
+    """Write and read all blocks. A client stops when `goes_on` rejects its next block's index."""
+
+    def client(name: bytes, exchanges: list[Exchange]) -> Iterator[Exchange]:
+        for index, (request, expected, count) in enumerate(exchanges):
+            if not goes_on(index):
+                return
+            yield request.replace(_WHO, name), expected.replace(_WHO, name), count
+
     # Made once for all clients, or the generator would be slower than a good server.
-    pairs = [
-        _pairs(prefix, first, min(first + TOGETHER, keys)) for first in range(0, keys, TOGETHER)
-    ]
-    written = flood(address, _clients([_writes(block) for block in pairs]), "storm")
-    read = flood(address, _clients([_reads(block) for block in pairs]), "storm, read back")
-    return f"{CLIENTS * keys:,} keys; written: {written}; read: {read}"
+    writes, reads = [*map(_writes, blocks)], [*map(_reads, blocks)]
+    written = flood(server, [client(name, writes) for name in _NAMES], "storm")
+    read = flood(server, [client(name, reads) for name in _NAMES], "storm, read back")
+    return f"{CLIENTS * sum(map(len, blocks)):,} keys; written: {written}; read: {read}"
 
 
-def _clients(exchanges: list[Exchange]) -> list[Iterator[Exchange]]:
-    """What each client sends and expects."""
-    return [_as(b"%02d" % number, exchanges) for number in range(CLIENTS)]
+def _blocks(prefix: bytes, keys: int) -> list[Block]:
+    starts = range(0, keys, TOGETHER)
+    return [_pairs(prefix, first, min(first + TOGETHER, keys)) for first in starts]
 
 
-def _as(name: bytes, exchanges: list[Exchange]) -> Iterator[Exchange]:
-    for request, expected, count in exchanges:
-        yield request.replace(_WHO, name), expected.replace(_WHO, name), count
+def _deletes(block: Block) -> list[bytes]:
+    """Return the commands that delete one block of every client."""
+    request = encode((b"DEL", *(key for key, _ in block)))
+    return [request.replace(_WHO, name) for name in _NAMES]
 
 
 def _pairs(prefix: bytes, first: int, end: int) -> list[tuple[bytes, bytes]]:

@@ -297,25 +297,27 @@ def test_a_server_at_an_address_keeps_the_data_of_others(pair) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "sick", "well", "said"),
+    ("setting", "sick", "said", "refusal"),
     [
-        (b"maxmemory", b"1", b"0", "OOM command not allowed"),
-        (b"min-replicas-to-write", b"1", b"0", "NOREPLICAS Not enough good replicas"),
+        (b"maxmemory", b"1", "close to its memory limit", "writes fail.*raise maxmemory"),
+        (b"min-replicas-to-write", b"1", "NOREPLICAS Not enough", "NOREPLICAS.*mend that first"),
     ],
 )
-def test_the_condition_of_a_server_at_an_address_is_no_bug(pair, setting, sick, well, said) -> None:
+def test_the_condition_of_a_server_at_an_address_is_no_bug(
+    pair, setting, sick, said, refusal
+) -> None:
     """It is told, and the run goes on; a run that begins with it is refused."""
     address = f"127.0.0.1:{pair.judge.port}"
     shared = subjects.at_address(address)
     plan = (((b"INCR", b"s"),), ((b"INCR", b"s"),))
-    for state in (well, sick, well):
+    for state in (b"0", sick, b"0"):
         pair.judge.ask(b"CONFIG", b"SET", setting, state)
         before = remarks.told()
         agree.check(b"SET s 1\nGET s\n2: APPEND s 2\nGET s\n", shared)
         assert (said in remarks.told()) == (state == sick or said in before)
         concurrent(plan, shared)
     pair.judge.ask(b"CONFIG", b"SET", setting, sick)
-    with pytest.raises(FarmError, match=f"{said}.*mend that first"):
+    with pytest.raises(FarmError, match=refusal):
         subjects.at_address(address)
     shared.judge.stop()
 

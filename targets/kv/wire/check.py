@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import io
 import weakref
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -16,10 +17,12 @@ from typing import Final
 from fuzzfarm.targets import remarks
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kv.servers import Pair
+from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, Talk, encode
-from fuzzfarm.targets.kv.wire import guard, requests
+from fuzzfarm.targets.kv.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, Heard
 from fuzzfarm.targets.kv.wire.server import Attacked
+from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.world.stuck import Undecided
@@ -78,14 +81,55 @@ def check(data: bytes, subject: Pair) -> None:
         return
     try:
         server.begin()
-        _play(server, steps, clients)
+        if server.shared is None:
+            _play(server, steps, clients)
+        else:
+            _play_shared(server, server.shared, steps, clients)
     except Undecided as nothing:
         nothing.remark()
-    except BaseException:
-        for client in clients:
-            if client.talk is not None:
-                client.talk.close()
-        raise
+    finally:
+        _close(clients)
+
+
+def _close(clients: Iterable[Client]) -> None:
+    for client in clients:
+        if client.talk is not None:
+            client.talk.close()
+
+
+def _play_shared(
+    server: Attacked, shared: Shared, steps: Sequence[Step], clients: Sequence[Client]
+) -> None:
+    """Play a dialog to a user's server, on this worker's keys and within its free memory."""
+    load_bytes = guard.load_bytes([(client.data, client.heard) for client in clients])
+    if load_bytes is None:
+        raise Undecided("dialogs not sent because they could allocate too much memory")
+    try:
+        shared.admit(load_bytes)
+    except (Closed, Hung) as error:
+        raise server.lost(error) from None
+    renamed = _renamed(steps, clients, shared.prefix)
+    left = set().union(*(guard.keys_of(client.heard.possible) for client in clients))
+
+    def delete() -> None:
+        if left:
+            _close(clients)
+            server.stop()  # its connections may have unread replies
+            shared.delete([[encode((b"DEL", *left))]])
+
+    with cleaning(delete):
+        _play(server, renamed, clients)
+        left.clear()  # a dialog that ends normally has deleted its keys
+
+
+def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) -> list[Step]:
+    """Return the steps with this key prefix, also where a key is split between two of them."""
+    streams = {}
+    for client in clients:
+        client.data = client.data.replace(PREFIX, prefix)
+        client.heard = requests.read(client.data, client.known)
+        streams[id(client)] = io.BytesIO(client.data)
+    return [(client, data and streams[id(client)].read(len(data))) for client, data in steps]
 
 
 def _clients(dialog: Dialog, *, shared: bool) -> list[Step]:

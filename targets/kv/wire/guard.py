@@ -12,6 +12,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kv.confined import MAX_BYTES
 from fuzzfarm.targets.kv.wire import PREFIX
 from fuzzfarm.targets.kv.wire.requests import Heard
 
@@ -38,6 +39,14 @@ _LINE: Final = re.compile(rb"(?i)(?:" + b"|".join(KEYS) + rb")[ \t\"']")
 """Beginning of a command that has no frame, wherever it stands."""
 _NAME: Final = re.compile(rb"[0-9A-Za-z_.|:-]{1,64}")
 """What a server may have as the name of a command."""
+_INLINE: Final = re.compile(rb"""[\w.|-]{2}[A-Za-z](?:[ \t\v\f]|\r[^\n])|["']""")
+"""Sign of any command without a frame: a name before an argument, or a quote, within which escapes
+can spell every name. It counts anywhere, because a server may resume reading at any byte."""
+_CLAIM: Final = re.compile(rb"([*$]) *\+?0*([0-9]{1,20})")
+"""Number of words or bytes that a frame announces. Servers allocate for it before the data come."""
+_READS: Final = (b"GET", b"LRANGE")
+_WORD_BYTES: Final = 64
+_CLIENT_BYTES: Final = 1 << 16
 
 
 def may_be_sent(data: bytes, commands: Sequence[Sequence[bytes]]) -> bool:
@@ -59,14 +68,31 @@ def _spells(letters: bytes) -> bool:
 
 def keys_of(commands: Sequence[Sequence[bytes]]) -> set[bytes]:
     """The keys that the commands name."""
-    return {key for words in commands for key in words[1:][KEYS.get(words[0].upper(), _NONE)]}
+    return {key for words in commands for key in words[1:][KEYS.get(_name(words), _NONE)]}
+
+
+def _name(words: Sequence[bytes]) -> bytes:
+    """Return a command's name as a server written in C may read it: up to a zero byte."""
+    return words[0].partition(b"\0")[0].upper()
 
 
 def is_own(data: bytes, heard: Heard) -> bool:
     """Whether the bytes suit a server that others use: no key but the farm's, however they are
     read, and no guessing of passwords."""
-    if heard.ragged or _LINE.search(data) or not _are_listed(heard.unframed):
+    if heard.ragged or _LINE.search(data) or _INLINE.search(data):
         return False
-    return all(key.startswith(PREFIX) for key in keys_of(heard.possible)) and not any(
-        words[0].upper() == b"AUTH" for words in heard.possible
-    )
+    names = [_name(words) for words in heard.possible]
+    if b"AUTH" in names or not _are_listed([(name,) for name in names]):
+        return False
+    return all(key.startswith(PREFIX) for key in keys_of(heard.possible))
+
+
+def load_bytes(clients: Sequence[tuple[bytes, Heard]]) -> int | None:
+    """Return an upper estimate of the memory that a dialog takes, or None if that is too much."""
+    claims = [claim for data, _ in clients for claim in _CLAIM.findall(data)]
+    claimed = sum(int(number) * (_WORD_BYTES if sign == b"*" else 1) for sign, number in claims)
+    reads = sum(_name(words) in _READS for _, heard in clients for words in heard.possible)
+    sent = sum(len(data) for data, _ in clients)
+    # Buffers grow by doubling, and each read can return all that was written.
+    load = 2 * (claimed + sent) + reads * sent + len(clients) * _CLIENT_BYTES
+    return load if load <= MAX_BYTES else None

@@ -118,6 +118,11 @@ class Attacked:
         return isinstance(self._server, Shared)
 
     @property
+    def shared(self) -> Shared | None:
+        """The server if it is the user's, or None."""
+        return self._server if isinstance(self._server, Shared) else None
+
+    @property
     def pid(self) -> int | None:
         """Id of a private server's process; None when it has none of its own."""
         return self._server.pid if isinstance(self._server, Private) else None
