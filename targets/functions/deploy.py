@@ -13,7 +13,7 @@ from fuzzfarm.targets.wasm.load import verdict
 from fuzzfarm.targets.wasm.module import HEADER
 
 LARGEST_BYTES: Final = 10 << 20
-ENDS: Final = (200, 500, 504, 507)
+ENDS: Final = (200, 403, 500, 504, 507)
 """Statuses of the call of any valid module."""
 
 
@@ -32,7 +32,9 @@ def check(data: bytes, runtime: Runtime) -> None:
             raise Violation(
                 "deploy: the hash is not that of the bytes", str(shown.get("wasm_hash"))
             )
-        status, records = runtime.invoke("a").status, len(runtime.records("a"))
+        # A mutated module can run any query, so it is called as a user who owns no rows.
+        status = runtime.invoke("a", user=runtime.named("user")).status
+        records = len(runtime.records("a"))
         if status not in ENDS or records != 1:
             raise Violation(f"deploy: a call ends with {status} and {records} records")
         if data == HEADER or zlib.crc32(data) % 512 == 0:  # it takes as long as hundreds of others

@@ -7,7 +7,6 @@ import base64
 import contextlib
 import dataclasses
 import json
-import os
 import re
 from collections.abc import Iterator
 from typing import Any, Final
@@ -15,6 +14,7 @@ from typing import Any, Final
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.tokens import SERVICE, token
 from fuzzfarm.targets.kinds import Running
+from fuzzfarm.targets.leftovers import worker_tag
 from fuzzfarm.targets.oracles import Violation
 
 ROOT: Final = "/functions/v1/"
@@ -97,7 +97,7 @@ class Runtime(Running, abc.ABC):
 
     def named(self, name: str) -> str:
         """The name of a function or table of this process."""
-        return f"fuzzfarm_{os.getpid()}_{name}"
+        return f"fuzzfarm_{worker_tag()}_{name}"
 
     def ask(
         self, method: str, path: str, body: object = b"", user: str | None = SERVICE
