@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import dataclasses
 import os
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, Final, TypeVar
@@ -106,8 +105,7 @@ class Rig(Running):
     async def connect(self, collation: int = wire.UTF8, *, direct: bool = False) -> Client:
         """A new client of the proxy, or of the primary."""
         place = self.stand.place
-        login = dataclasses.replace(place.login, collation=collation)
-        client = Client(*await wire.dial(place.primary if direct else place.proxy, login))
+        client = await place.connect(place.primary if direct else place.proxy, collation)
         (self._direct if direct else self.clients).append(client)
         return client
 
@@ -129,7 +127,7 @@ class Rig(Running):
         await self.stand.open()
         place = self.stand.place
         for address in (place.primary, *place.replicas):
-            self._lasting.append(Client(*await wire.dial(address, place.login)))
+            self._lasting.append(await place.connect(address))
         self.tables = Tables(self._lasting[0], self._lasting[1:])
         try:
             await self.tables.claim()
@@ -172,7 +170,7 @@ class Rig(Running):
         """Whether a server still works for somebody."""
         place = self.stand.place
         for address in (place.primary, *place.replicas):
-            self._direct.append(Client(*await wire.dial(address, place.login)))
+            self._direct.append(await place.connect(address))
             if await self._direct[-1].value(_BUSY) != b"0":
                 return True
         return False

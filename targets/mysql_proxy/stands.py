@@ -12,8 +12,8 @@ from typing import Final
 from fuzzfarm.targets import descriptors
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, backends
-from fuzzfarm.targets.mysql_proxy.client import give_way
-from fuzzfarm.targets.mysql_proxy.line import HOST, Address, Login
+from fuzzfarm.targets.mysql_proxy.client import Client, give_way
+from fuzzfarm.targets.mysql_proxy.line import HOST, UTF8, Address, Login, dial
 from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
@@ -42,6 +42,10 @@ class Place:
     primary: Address
     replicas: tuple[Address, ...]
     login: Login
+
+    async def connect(self, address: Address, collation: int = UTF8) -> Client:
+        """Connect to the proxy or a server with the login and schema. All checks connect here."""
+        return Client(*await dial(address, dataclasses.replace(self.login, collation=collation)))
 
 
 class Stand:
