@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import fnmatch
 import json
-import pathlib
 import secrets
 import shutil
-import tempfile
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -18,6 +16,7 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.masking import hidden
+from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import Found, Registry, discover
 from fuzzfarm.triage.faults import Hunt, Terms, hunt
 from fuzzfarm.triage.text import safe
@@ -56,11 +55,11 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
         most = f"{terms.executions:,} executions of a check"
     click.echo(f"{len(chosen)} faults, {most} each at most, seed {terms.seed}", err=True)
     hunts = []
-    with tempfile.TemporaryDirectory(prefix="faults-") as name:
-        envs = pathlib.Path(name) / "envs"
+    with temporary_folder("fuzzfarm-faults-") as folder:
+        envs = folder / "envs"
         envs.mkdir()
         for found, fault in chosen:
-            home = pathlib.Path(name) / "home"
+            home = folder / "home"
             home.mkdir()
             (home / "envs").symlink_to(envs)  # what was compiled for one is there for the next
             hunts.append(hunt(found, fault, registry, home, terms))
