@@ -27,7 +27,7 @@ def of(secret: str) -> set[str]:
         secret,
         " ".join(secret.split()),
         data.decode("latin-1"),  # files and inputs are searched in this encoding
-        secret.translate(str.maketrans(_HTML)),
+        secret.translate({ord(character): entity for character, entity in _HTML.items()}),
         json.dumps(secret)[1:-1].replace("/", "\\/"),
         urllib.parse.quote(data),
         urllib.parse.quote(data, safe=""),
