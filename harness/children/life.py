@@ -11,7 +11,16 @@ import traceback
 from collections.abc import Callable
 from typing import Protocol
 
-from fuzzfarm.harness.children import confinement, coverage, limits, monitor, patcher, start, words
+from fuzzfarm.harness.children import (
+    confinement,
+    coverage,
+    limits,
+    monitor,
+    omissions,
+    patcher,
+    start,
+    words,
+)
 from fuzzfarm.harness.children.bare import Bare
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.instrument import Rewrite
@@ -43,6 +52,7 @@ class Drive:
 def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     """Fuzz in this process, which ends with it; returns an exit code when fuzzing cannot be."""
     channel.say(Begun(os.getpid()))
+    omissions.connect(channel)
     write_faults(spec)
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))

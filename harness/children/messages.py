@@ -89,6 +89,14 @@ class Blocked(NamedTuple):
     executions: int
 
 
+class LeftOut(NamedTuple):
+    """Tests that are not run, or code that is not instrumented; see `omissions.report`."""
+
+    what: str
+    names: tuple[str, ...]
+    reason: str
+
+
 class Measured(NamedTuple):
     """What the subject makes of stored inputs, by sha256 (see `ledger`), and files of the store
     whose content is not what their names say."""
@@ -145,6 +153,7 @@ Message = (
     | Progress
     | Sighting
     | Blocked
+    | LeftOut
     | Measured
     | Test
     | Outcome

@@ -34,7 +34,7 @@ def words_of(prefixes: Iterable[str]) -> tuple[bytes, ...]:
     found: dict[bytes, None] = {}
     for name, module in sorted(sys.modules.items()):
         if any(name == prefix or name.startswith(f"{prefix}.") for prefix in prefixes):
-            for value in _of_namespace(vars(module), name):
+            for value in _of_namespace(vars(module), name, set()):
                 word = _word(value)
                 if word:
                     found[word] = None
@@ -78,14 +78,20 @@ def _word(value: object) -> bytes:
     return b""
 
 
-def _of_namespace(names: Mapping[str, Any], module: str) -> Iterator[object]:
+def _of_namespace(names: Mapping[str, Any], module: str, seen: set[int]) -> Iterator[object]:
+    """Yield the words of a module or class. Each class is read once, as they may form cycles."""
     for name, value in list(names.items()):
-        if not name.startswith("__"):
+        if name.startswith("__"):
+            continue
+        if not isinstance(value, type):
             yield from _of_value(value, module)
+        elif value.__module__ == module and id(value) not in seen:
+            seen.add(id(value))
+            yield from _of_namespace(vars(value), module, seen)
 
 
 def _of_value(value: object, module: str) -> Iterator[object]:
-    """Words in one object of a module: a table, a pattern, a function, a class of its own."""
+    """Words in one object of a module: a table, a pattern, a function."""
     match value:
         case str():
             yield from _of_pattern(value, 0) if _LIKE_A_PATTERN.search(value) else (value,)
@@ -104,9 +110,6 @@ def _of_value(value: object, module: str) -> Iterator[object]:
             yield from _of_value(value.fget, module)
         case functools.cached_property():
             yield from _of_value(value.func, module)
-        case type():
-            if value.__module__ == module:
-                yield from _of_namespace(vars(value), module)
         case dict() | list() | tuple() | set() | frozenset():
             if len(value) <= MAX_TABLE:
                 yield from _of_table(value, module)

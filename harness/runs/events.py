@@ -153,6 +153,15 @@ class AttemptBlocked(NamedTuple):
     replay: str
 
 
+class LeftOut(NamedTuple):
+    """Names of tests that are not run, or of packages, modules or functions that are not
+    instrumented. `kind` is `test`, `package`, `module` or `function`."""
+
+    kind: str
+    names: tuple[str, ...]
+    reason: str
+
+
 class JobRefused(NamedTuple):
     """The job cannot run: a package is missing, a check raises at import. In the user's words."""
 
@@ -226,6 +235,7 @@ Event = (
     | WorkerDied
     | Noticed
     | AttemptBlocked
+    | LeftOut
     | JobRefused
     | SuiteTestFinished
     | JobFinished

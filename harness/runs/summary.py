@@ -16,9 +16,11 @@ from fuzzfarm.harness.runs.events import (
     JobFinished,
     JobRefused,
     JobStarted,
+    LeftOut,
     RunFinished,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.telling import lines
 
 WHOLE: Final = 5
@@ -42,6 +44,7 @@ class Heard:
     """Jobs on subjects of the farm's own."""
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
+    omissions: Omissions = dataclasses.field(default_factory=Omissions)
 
     def note(self, job: str, event: Event) -> None:
         """Keep what the summary needs of an event."""
@@ -55,6 +58,8 @@ class Heard:
                 self.told[told.crash] = told
             case AttemptBlocked() as attempt:
                 self.blocked.append((job, attempt))
+            case LeftOut(kind=kind, names=names, reason=reason):
+                self.omissions.add(kind, names, reason)
             case JobRefused(message=message):
                 self.refused[job] = message
             case SuiteTestFinished() as test:
@@ -81,6 +86,7 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
         yield f"  {_more(end, run)}"
         if end.note:
             yield f"  {end.note}"
+    yield from heard.omissions.lines()
     for job, message in heard.refusals().items():
         yield f"{job}: did not run: {message}"
     if idle:

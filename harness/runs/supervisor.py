@@ -47,6 +47,7 @@ from fuzzfarm.harness.runs.events import (
 )
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.leaks import screened
+from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
 from fuzzfarm.harness.runs.results import job_finished, run_finished
@@ -88,6 +89,7 @@ class Supervisor:
         """Sightings of a steady run, whose trials begin when all jobs are over."""
         self._told: set[str] = set()
         """Problems with inputs that were said."""
+        self._omissions = Omissions()
         self._adopted_s = 0.0
         self._reported_s: dict[int, float] = {}
 
@@ -242,6 +244,9 @@ class Supervisor:
                 data = pathlib.Path(name).read_bytes()
                 recent = pathlib.Path(name).with_suffix(RECENT)
                 self._suspect((running.job, mark, from_record(record), data, recent))
+            case messages.LeftOut(what=kind, names=names, reason=reason):
+                if event := self._omissions.add(kind, names, reason):
+                    yield self._said(event, running.job)
             case Measured(verdicts=verdicts, damaged=damaged):
                 running.corpus.judge(running.reader, verdicts, damaged)
             case messages.Broke(text=text):

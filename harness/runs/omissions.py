@@ -1,0 +1,34 @@
+"""Collects what the jobs of a run left out, and names it once for each reason."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.runs.events import LeftOut
+
+SHOWN: Final = 8
+"""Names in one line; the event log has all of them."""
+
+
+class Omissions:
+    """The names that were reported so far, by kind and reason."""
+
+    def __init__(self) -> None:
+        self._names: dict[tuple[str, str], dict[str, None]] = {}
+
+    def add(self, kind: str, names: Iterable[str], reason: str) -> LeftOut | None:
+        """Record names, and return an event with those that are new; None if none is."""
+        known = self._names.setdefault((kind, reason), {})
+        new = tuple(name for name in dict.fromkeys(names) if name not in known)
+        known.update(dict.fromkeys(new))
+        return LeftOut(kind, new, reason) if new else None
+
+    def lines(self) -> Iterator[str]:
+        """Yield one line for each kind and reason."""
+        for (kind, reason), known in self._names.items():
+            names = list(known)
+            more = f" and {len(names) - SHOWN:,} more" if len(names) > SHOWN else ""
+            subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
+            state = "left out" if kind == "test" else "not instrumented"
+            yield f"{subject} {state} ({', '.join(names[:SHOWN])}{more}): {reason}"
