@@ -19,6 +19,7 @@ from fuzzfarm.harness.runs.events import (
     Event,
     InputKept,
     JobFinished,
+    JobNotTested,
     JobRefused,
     JobStarted,
     Noticed,
@@ -45,6 +46,8 @@ class Job:
     progress: Progress | None = None
     finished: JobFinished | None = None
     refused: str | None = None
+    not_tested: str | None = None
+    """The cause and the fix, if it failed the health check."""
     tests: dict[str, SuiteTestFinished] = dataclasses.field(default_factory=dict)
     """The last word on each test or scenario, by its name."""
 
@@ -175,6 +178,8 @@ def _hear_job(job: Job, event: Event) -> None:
             job.deaths = dict(collections.Counter(job.deaths) + collections.Counter([cause]))
         case JobRefused(message=message):
             job.refused = message
+        case JobNotTested():
+            job.not_tested = event.text
         case SuiteTestFinished():
             job.tests[event.test] = event
         case JobFinished():

@@ -124,7 +124,9 @@ def _chance(totals: JobFinished | Progress) -> str:
 
 def _remarks(job: Job) -> Iterator[str]:
     name = code(job.name)
-    if job.refused is not None:
+    if job.not_tested is not None:
+        yield f"- {name} did not test its subject: {inline(job.not_tested)}"
+    elif job.refused is not None:
         yield f"- {name} could not run: {inline(job.refused)}"
     elif job.starts == 0:
         yield f"- {name} was never started"

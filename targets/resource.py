@@ -11,6 +11,7 @@ What C code does inside one line without allocating (a search that starts over) 
 from __future__ import annotations
 
 import dataclasses
+import functools
 import gc
 import inspect
 import os
@@ -125,6 +126,36 @@ def due_peak() -> bool:
     return every <= 1 or steady or _sampling.peaks_s <= SHARE * elapsed_s
 
 
+def _start_tracing() -> None:
+    """Start tracemalloc, for sizes only.
+
+    Before Python 3.12.5, `tracemalloc.stop` leaks every traceback that was recorded. With a limit
+    of 0 frames none is recorded, but `start` rejects that limit, so it is written directly.
+    """
+    import tracemalloc
+
+    settings = _tracemalloc_settings()
+    tracemalloc.start(1)
+    if settings is not None:
+        settings[2] = 0  # at once, before anything is allocated
+
+
+@functools.cache
+def _tracemalloc_settings() -> Any:
+    """Return the three numbers of `_Py_tracemalloc_config`; None unless this is Python 3.11."""
+    import ctypes
+    import tracemalloc
+
+    try:
+        settings = (ctypes.c_int * 3).in_dll(ctypes.pythonapi, "_Py_tracemalloc_config")
+    except ValueError:
+        return None
+    tracemalloc.start(7)
+    is_known = settings[1:] == [1, 7]  # whether it is tracing, and the limit of frames
+    tracemalloc.stop()
+    return settings if is_known else None
+
+
 def peak(action: Callable[[], object]) -> int:
     """Most bytes in use at once while `action` ran; what it raises comes through."""
     import tracemalloc  # each child has this module, and few measure
@@ -132,7 +163,7 @@ def peak(action: Callable[[], object]) -> int:
     if tracemalloc.is_tracing():
         return measure(action, ()).peak_bytes
     started = worked_s()
-    tracemalloc.start(1)
+    _start_tracing()
     try:
         action()
         return tracemalloc.get_traced_memory()[1]
@@ -158,7 +189,7 @@ def measure(
     collecting = gc.isenabled()
     gc.disable()
     if not was_tracing:
-        tracemalloc.start(1)
+        _start_tracing()
     try:
         meter.run(action)
     finally:

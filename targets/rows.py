@@ -2,15 +2,47 @@
 
 Code with a memory may fail on an input only behind others. Such a row is kept, replayed and made
 smaller like any single input: its first line is `HEAD`, and each other line a bytes literal.
+The inputs of a leak are a row, too. Its first line is `REPEAT`, followed by the expected growth.
 """
 
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 HEAD: Final = b"# fuzzfarm: inputs for one process, in this order; the last one fails\n"
+REPEAT: Final = (
+    b"# fuzzfarm: inputs that one process repeats to find a leak; growth per execution: "
+)
+_EXPECTED: Final = re.compile(
+    re.escape(REPEAT) + rb"(\d{1,20}\.\d+) (threads|descriptors|memory)\n"
+)
+
+
+class Expected(NamedTuple):
+    """The resource that a worker ran out of, and its growth per execution; 0 if it did not."""
+
+    resource: str
+    rate: float
+
+
+def repeated(inputs: Sequence[bytes], growth: Expected) -> bytes:
+    """Return the row of a leak.
+
+    >>> row = repeated([b"a"], Expected("memory", 2.5))
+    >>> split(row), expected(row), expected(b"a")
+    ((b'a',), Expected(resource='memory', rate=2.5), None)
+    """
+    head = REPEAT + f"{max(growth.rate, 0):.6f} {growth.resource}\n".encode()
+    return head + b"".join(b"%r\n" % data for data in inputs)
+
+
+def expected(data: bytes) -> Expected | None:
+    """Return the growth that the row of a leak expects; None for any other input."""
+    found = _EXPECTED.match(data)
+    return None if found is None else Expected(found[2].decode(), float(found[1]))
 
 
 def joined(inputs: Sequence[bytes]) -> bytes:
@@ -30,7 +62,7 @@ def split(data: bytes) -> tuple[bytes, ...]:
     >>> split(b"a"), split(joined([b"a", b"b"]))
     ((b'a',), (b'a', b'b'))
     """
-    if not data.startswith(HEAD):
+    if not data.startswith((HEAD, REPEAT)):
         return (data,)
     try:
         inputs = [ast.literal_eval(line.decode("ascii")) for line in data.splitlines()[1:]]

@@ -17,7 +17,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.children import counts, last_input, life, limits, words
+from fuzzfarm.harness.children import blindness, counts, last_input, leaks, life, limits, words
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.compares import STRETCH, Compares
 from fuzzfarm.harness.children.coverage import Counters, Incidence, find_counters
@@ -72,6 +72,9 @@ class Engine:
         """Whether only the check runs, so that a tick may have the next execution do more."""
         self._failed: bytes | None = None
         """What the last failing execution had counted."""
+        self._switch = Compares(loaded.own).switch
+        self._has_coverage = False
+        self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
         self._memory = last_input.create(self._folder, loaded.check.max_size_bytes)
         self._execute, self._count, self._once = self._make_execute()
         self._watch = Watch(
@@ -80,7 +83,7 @@ class Engine:
             self._execute.__code__,
             self._on_tick,
             spec.known_hangs,
-            (Engine._keep.__code__, Engine._take_portion.__code__, Compares.switch.__code__),
+            (Engine._keep.__code__, Engine._take_portion.__code__, Engine._milestone.__code__),
         )
 
     def _make_execute(self) -> tuple[Execute, Callable[[], int], Callable[[Run], None]]:
@@ -95,7 +98,7 @@ class Engine:
         usual, subject, keep = self._run, self._loaded.adapter, self._keep
         remember = self._recent.append
         clear, write = counts.clear, counts.write
-        switch, turn = Compares(self._loaded.own).switch, STRETCH
+        milestone, turn = self._milestone, 1
         run = usual
         executions = 0
 
@@ -105,8 +108,7 @@ class Engine:
             memory[start : start + size] = data
             executions += 1
             if executions == turn:
-                turn += STRETCH
-                switch()
+                turn = milestone(executions)
             header[0], header[1] = size + 1, executions
             remember(data)
             clear()
@@ -130,6 +132,17 @@ class Engine:
 
         return execute, lambda: executions, once
 
+    def _milestone(self, executions: int) -> int:
+        """Do what is due before this execution, and return the number of the next such one."""
+        if executions % STRETCH == 0:
+            self._switch()
+        if executions.bit_count() == 1 and executions > 1 and leaks.watch is not None:
+            leaks.watch.look()
+        if executions == self._runs > 1:  # libFuzzer ends the process without a warning
+            self.report()
+        following = (1 << executions.bit_length(), executions - executions % STRETCH + STRETCH)
+        return min((*following, self._runs) if self._runs > executions else following)
+
     def _usual(self) -> Run:
         plain, deadly = self._loaded.run, frozenset(self._spec.deadly)
         if not deadly:
@@ -150,9 +163,12 @@ class Engine:
             os._exit(BROKE)
         if self._counters is not None:
             self._failed = self._counters.copy()
+            self._has_coverage = self._has_coverage or bool(self._failed.strip(b"\0"))
             self._counters.forget()  # mutating what fails would mostly find the same failure again
 
     def _sampled(self, data: bytes, subject: Any) -> object:
+        if leaks.watch is not None and not self._spec.steady:
+            leaks.watch.look()
         try:
             return self._run(data, subject)
         finally:
@@ -167,6 +183,8 @@ class Engine:
         os.dup2(self._log_fd, 2)
         self._counters = find_counters()
         limits.limit_memory(self._loaded.check.memory_mib)
+        if leaks.watch is not None:
+            leaks.watch.follow(self._recent, self._count, self.report)
         for path in self._spec.inputs:
             self._execute(pathlib.Path(path).read_bytes())
         if self._counters is not None:
@@ -265,8 +283,17 @@ class Engine:
             singletons=self._incidence.singletons,
             silent=exemptions.silent(),
             note=remarks.told(),
+            is_blind=self._is_blind(),
+            untested=remarks.untested_counts(),
         )
         self._channel.say(progress)
+
+    def _is_blind(self) -> bool:
+        """Return whether no failing or sampled execution had coverage; libFuzzer knows the rest."""
+        is_known = self._incidence.sampled > 0 or self._count() >= self._runs > 0
+        if self._has_coverage or self._incidence.seen or not is_known:
+            return False
+        return blindness.expects_coverage(self._loaded.own)
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM, or until `executions` are done; does not return."""
@@ -306,7 +333,7 @@ class Engine:
             "fuzzfarm",
             f"-seed={spec.seed % 0xFFFFFFFF or 1}",
             f"-max_len={check.max_size_bytes}",
-            f"-runs={spec.executions - (len(spec.inputs) if spec.steady else 0)}",
+            f"-runs={self._runs}",
             f"-timeout={NEVER}",
             f"-report_slow_units={NEVER}",
             "-rss_limit_mb=0",

@@ -9,7 +9,7 @@ import signal
 import time
 import traceback
 
-from fuzzfarm.harness.children import last_input, life, limits
+from fuzzfarm.harness.children import last_input, leaks, life, limits
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import MAX_RECENT_BYTES, Keeper
 from fuzzfarm.harness.children.loading import Loaded
@@ -29,6 +29,8 @@ class Executions:
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         self.count = 0
         """Executions that began."""
+        self.scenario = ""
+        """The scenario that is running, if the check is a suite."""
         self._channel = channel
         self._loaded = loaded
         size_bytes = loaded.check.max_size_bytes
@@ -59,6 +61,8 @@ class Executions:
         FarmError when it says that it cannot go on.
         """
         self._on_tick()  # the watch's own ticks are rare where an execution mostly waits
+        if leaks.watch is not None and not self.scenario:  # scenarios differ too much to compare
+            leaks.watch.before_execution()
         self._memory[last_input.HEADER_BYTES : last_input.HEADER_BYTES + len(data)] = data
         self.count += 1
         self._header[0], self._header[1] = len(data) + 1, self.count
@@ -83,6 +87,8 @@ class Executions:
                 seen=0,
                 singletons=0,
                 note=remarks.told(),
+                untested=remarks.untested_counts(),
+                scenario=self.scenario,
             )
         )
 

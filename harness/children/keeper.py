@@ -8,7 +8,7 @@ import pathlib
 import traceback
 from collections.abc import Sequence
 
-from fuzzfarm.harness.children import confinement
+from fuzzfarm.harness.children import confinement, leaks
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.messages import Blocked, Sighting
 from fuzzfarm.harness.children.paths import MAX_PATHS, path_of
@@ -60,6 +60,8 @@ class Keeper:
         if known is not None and not self._improves(known, len(data)):
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
+        if leaks.watch is not None:  # a shortage may hide behind any type of error
+            leaks.watch.after_failure()
         failure = from_exception(error)
         mark = self._mark(key, failure)
         self.counts[mark] = self.counts.get(mark, 0) + 1
@@ -69,7 +71,13 @@ class Keeper:
         return mark if new else None
 
     def is_blocked(self, error: BaseException) -> bool:
-        """Return whether the sandbox caused this error, and count the execution if it did."""
+        """Return whether the sandbox caused this error, and count the execution if it did.
+
+        End the worker instead if the error comes from a resource that a leak has used up.
+        """
+        if leaks.watch is not None and isinstance(error, leaks.SHORTAGES):
+            let_go(error)
+            leaks.watch.after_failure()
         if not confinement.blocked_attempt(error):
             return False
         self._blocked += 1

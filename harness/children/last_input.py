@@ -23,6 +23,24 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
         return mmap.mmap(file.fileno(), size_bytes)
 
 
+def attach(folder: pathlib.Path) -> mmap.mmap:
+    """Return a further mapping of the file that `create` made."""
+    with (folder / NAME).open("rb") as file:
+        return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+
+
+def of(memory: mmap.mmap) -> bytes | None:
+    """Return the input in a mapping; None if no execution has begun."""
+    size = int.from_bytes(memory[:COUNT_AT], "little") - 1
+    return memory[HEADER_BYTES : HEADER_BYTES + size] if size >= 0 else None
+
+
+def forget(folder: pathlib.Path) -> None:
+    """Record that no input is running, so that none is blamed for the end of the process."""
+    with (folder / NAME).open("r+b") as file:
+        file.write(bytes(COUNT_AT))
+
+
 def write(memory: mmap.mmap, data: bytes) -> None:
     """Record the input that is about to be executed."""
     memory[HEADER_BYTES : HEADER_BYTES + len(data)] = data

@@ -14,6 +14,7 @@ from typing import Protocol
 from fuzzfarm.harness.children import (
     confinement,
     coverage,
+    leaks,
     limits,
     monitor,
     omissions,
@@ -57,6 +58,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         engine = drive.make(spec, channel, loaded)
+        leaks.start(channel, pathlib.Path(spec.folder))
         start.loaded()
         engine.fuzz()
     except FarmError as error:

@@ -36,6 +36,12 @@ def no_core_file() -> None:
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 
+def lift_memory_limit() -> None:
+    """Undo `limit_memory`."""
+    hard = resource.getrlimit(resource.RLIMIT_AS)[1]
+    resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
+
+
 def limit_memory(more_mib: int) -> None:
     """Bound the address space to what is mapped now and `more_mib` MiB; beyond: MemoryError.
 

@@ -72,6 +72,12 @@ class Progress(NamedTuple):
     singletons: int
     silent: tuple[str, ...] = ()
     note: str = ""
+    is_blind: bool = False
+    """Whether it has seen no coverage so far, although it expects some."""
+    untested: dict[str, int] | None = None
+    """Executions of this process that gave no verdict, by reason."""
+    scenario: str = ""
+    """The scenario of a suite that is running."""
 
 
 class Sighting(NamedTuple):
@@ -87,6 +93,18 @@ class Blocked(NamedTuple):
     """The number of further executions that ended at an attempt that the sandbox blocked."""
 
     executions: int
+
+
+class Growing(NamedTuple):
+    """A resource grows by `rate` with each execution; the latest inputs are in the file `inputs`.
+
+    `replaced` means that little of it is left, and that the worker ends to be replaced.
+    """
+
+    resource: str
+    rate: float
+    inputs: str
+    replaced: bool
 
 
 class LeftOut(NamedTuple):
@@ -153,6 +171,7 @@ Message = (
     | Progress
     | Sighting
     | Blocked
+    | Growing
     | LeftOut
     | Measured
     | Test

@@ -21,6 +21,11 @@ def connect(channel: Channel) -> None:
         channel.say(message)
 
 
+def concern_code() -> bool:
+    """Return whether any code of this process was reported as not instrumented."""
+    return any(message.what != "test" for message in _reported)
+
+
 def report(kind: Kind, names: Iterable[str], reason: str) -> None:
     """Report that tests are not run, or that code is not instrumented.
 

@@ -40,6 +40,10 @@ if TYPE_CHECKING:
 BROKE = 70
 PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
+SMALLER = "smaller"
+"""File in that folder with a smaller input that shows the same leak; empty if there is none."""
+PROBE_LIMIT_S = 90.0
+"""Wall seconds that the search for a leak may take, in addition to the limit of one execution."""
 
 
 def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
@@ -49,6 +53,9 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     confinement.begin_executing(spec, folder)
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
+    if rows.expected(data) is not None:
+        _probe_for_leak(loaded, channel, folder, data)
+        return
     *earlier, data = rows.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
     case, spare = loaded.case, request["spare"]
@@ -88,6 +95,28 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         channel.say(Outcome(None, None))
     else:
         channel.say(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
+
+
+def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:
+    """Repeat the inputs of a row, and report whether they leak."""
+    from fuzzfarm.harness.children.leak_probe import Probe  # few replays need it
+
+    memory = last_input.create(folder, len(row))
+    try:
+        with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
+            faulthandler.enable(fault, all_threads=False)
+            leak = Probe(loaded, functools.partial(last_input.write, memory)).run(row)
+    except FarmError as error:
+        channel.say(Refused(str(error), error.exit_code))
+        return
+    except MemoryError:  # one input fills all room, which is a crash of its own
+        limits.lift_memory_limit()
+        leak = None
+    if leak is None:
+        channel.say(Outcome(None, None))
+    else:
+        (folder / SMALLER).write_bytes(leak.smaller)
+        channel.say(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
 
 
 def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:

@@ -31,7 +31,9 @@ class Engine:
     def fuzz(self) -> None:
         """Run all scenarios; does not return."""
         self._executions.begin()
-        for name in self._scenarios:
+        for number, name in enumerate(self._scenarios, 1):
+            self._executions.scenario = f"{name} ({number} of {len(self._scenarios)})"
+            self._executions.report()
             self._run(name)
         self._executions.end()
 

@@ -63,7 +63,7 @@ class Frame:
 class Failure:
     """What went wrong in one execution.
 
-    `kind` is `exception`, `oracle`, `hang`, `memory` or `death`. `type` is the exception's
+    `kind` is `exception`, `oracle`, `hang`, `memory`, `leak` or `death`. `type` is the exception's
     module-qualified class, or the signal or exit of a death. `about` is what an oracle compared.
     `frames` run from the outermost call to the innermost. `chain` holds causes and contexts,
     nearest first; `via` says how a link of it hangs on the one before: `cause` or `context`.

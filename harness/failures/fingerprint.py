@@ -129,6 +129,10 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
     found = Parts(link.kind, _type(link.type))
     if link.kind == "oracle":
         return dataclasses.replace(found, place=_stated(link.about) or template(link.message)), ""
+    if link.kind == "leak":
+        return dataclasses.replace(
+            found, place=place((names or link.frames)[-1]), detail=link.about
+        ), ""
     if _at_a_limit(link):
         return dataclasses.replace(found, place=f"recursion in {_entry(names)}"), ""
     if link.kind in ("hang", "memory"):
@@ -316,6 +320,8 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     if failure.kind == "oracle":
         head = f"{failure.about}{there}"
         message = message.removeprefix(failure.about).removeprefix(":").lstrip()
+    elif failure.kind == "leak":
+        head = f"leak of {failure.about}{there}"
     elif failure.kind == "hang":
         head = f"hang{there}"
     else:

@@ -15,7 +15,14 @@ from fuzzfarm.harness.runs.events import (
     TargetChosen,
     WorkerDied,
 )
-from fuzzfarm.harness.runs.summary import Heard, blocked_attempts, counted, crash_line, crashes
+from fuzzfarm.harness.runs.summary import (
+    Heard,
+    blocked_attempts,
+    counted,
+    crash_line,
+    crashes,
+    shortcomings,
+)
 
 _ENDS: Final = {
     "interrupted": "no verdict: it was interrupted",
@@ -60,8 +67,8 @@ class GateConsole:
             _aside(line)
         for job, end in sorted(heard.finished.items()):
             print(f"{job}: {counted(end.executions, 'execution')}")
-        for job, message in sorted(heard.refused.items()):
-            print(f"{job}: did not run: {message}")
+        for line in shortcomings(heard):
+            print(line)
         print(_verdict(run), flush=True)
         _aside(f"{run.wall_s:.1f} s")
 

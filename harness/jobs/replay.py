@@ -14,7 +14,7 @@ import time
 
 from fuzzfarm.harness.children import messages, outlines
 from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Message, Refused
-from fuzzfarm.harness.children.replay import PROGRAM
+from fuzzfarm.harness.children.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.children.vigil import BEYOND_S
 from fuzzfarm.harness.children.watch import SWALLOWED
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
@@ -43,6 +43,8 @@ class Outcome:
     fingerprint: str | None = None
     refused: str | None = None
     exit_code: int = 0
+    smaller: bytes = b""
+    """A smaller input with the same failure, if the process found one on its way."""
 
 
 class Replayer:
@@ -66,6 +68,7 @@ class Replayer:
         self._number = 0
         self._is_single = True
         """Whether the input needs none before it, each with a time limit of its own."""
+        self._extra_s = 0.0
         self._busy = self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
@@ -116,7 +119,8 @@ class Replayer:
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
-        self._is_single = len(rows.split(data)) == 1
+        self._extra_s = 0.0 if rows.expected(data) is None else PROBE_LIMIT_S
+        self._is_single = len(rows.split(data)) == 1 and not self._extra_s
         self._busy, self._death_within_limit = True, None
         self._ask(worker, limited=True)
 
@@ -218,12 +222,17 @@ class Replayer:
             case Broke(text=text):
                 raise RuntimeError(f"the replay process broke:\n{text}")
             case Begun(pid=pid):
-                self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
+                self._pid, self._began_s, self._starved_s = (
+                    pid,
+                    time.monotonic() + self._extra_s,
+                    0.0,
+                )
                 self._nudges = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
             case messages.Outcome(failure=dict(record), fingerprint=mark):
-                self._outcome = Outcome(from_record(record), mark)
+                smaller = (folder / SMALLER).read_bytes() if self._extra_s else b""
+                self._outcome = Outcome(from_record(record), mark, smaller=smaller)
             case Ended(code=code) if self._outcome is None:
                 failure = self._death(code, folder)
                 self._outcome = Outcome(failure, fingerprint(failure, self._own))

@@ -50,11 +50,6 @@ def doubt(found: CrashFound) -> str:
     )
 
 
-def is_mostly_blocked(blocked: int, executions: int) -> bool:
-    """Return whether the sandbox ended so many executions that a job did not test its subject."""
-    return 2 * blocked > executions
-
-
 def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
     """Yield the report of one attempt: what it was, its input, and the setting that allows it."""
     prefix = f"{job}: " if job else ""

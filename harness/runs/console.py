@@ -159,6 +159,9 @@ class Console:
 
 
 def _progress_text(progress: Progress) -> str:
+    if progress.scenario:
+        crashes = counted(progress.crashes, "crash", "es")
+        return f"scenario {progress.scenario}, {crashes}, {progress.active_s:.0f} s active"
     return (
         f"{counted(progress.executions, 'execution')}, {progress.executions_per_s:,.0f}/s, "
         f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.corpus, 'input')}, "

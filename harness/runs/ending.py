@@ -6,7 +6,6 @@ import pathlib
 from collections.abc import Collection, Iterable
 
 from fuzzfarm.harness.outcome import BROKEN, INTERRUPTED, is_full, mishap
-from fuzzfarm.harness.runs.blocked import is_mostly_blocked
 from fuzzfarm.harness.runs.journal import NAME
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.targets.errors import FarmError, MissingError
@@ -21,10 +20,14 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
     return f"broke: {type(error).__name__}", error
 
 
-def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) -> int:
-    """1 for crashes that are to fail a run; else that of a job which cannot run, 3 for one that
-    was begun and tried nothing or was mostly blocked by the sandbox (a green run would be a lie),
-    130 when interrupted, or 0. Jobs that rest were not to begin."""
+def exit_code(
+    reason: str, crashes: Collection[str], jobs: Iterable[Running], *, is_healthy: bool
+) -> int:
+    """Return the exit code of a run.
+
+    It is 1 for `crashes`, else the code of a job that cannot run, 130 after an interruption, 3 if
+    no job began or one failed the health check, and else 0. Jobs that rest were not to begin.
+    """
     if reason.startswith("broke"):
         return BROKEN
     if reason in ("full", "surroundings"):
@@ -41,7 +44,5 @@ def exit_code(reason: str, crashes: Collection[str], jobs: Iterable[Running]) ->
         return INTERRUPTED
     if jobs and all(running.rests for running in jobs):
         return 0
-    begun = [running for running in jobs if running.started]
-    idle = any(running.totals.executions == 0 or running.tally.idle for running in begun)
-    blocked = any(is_mostly_blocked(it.totals.blocked, it.totals.executions) for it in begun)
-    return MissingError.exit_code if idle or blocked or not begun else 0
+    has_begun = any(running.started for running in jobs)
+    return 0 if is_healthy and has_begun else MissingError.exit_code

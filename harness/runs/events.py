@@ -71,6 +71,8 @@ class Progress(NamedTuple):
     crashes: int
     slowest_s: float
     active_s: float
+    scenario: str = ""
+    """The scenario that a suite is running, with its position; empty for other jobs."""
 
 
 class InputKept(NamedTuple):
@@ -169,6 +171,23 @@ class JobRefused(NamedTuple):
     exit_code: int
 
 
+class JobNotTested(NamedTuple):
+    """The health check found that the job did not test its subject.
+
+    `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached` or `blind`.
+    `fix` is empty if `cause` includes it.
+    """
+
+    reason: str
+    cause: str
+    fix: str
+
+    @property
+    def text(self) -> str:
+        """The cause and the fix as one phrase."""
+        return f"{self.cause}; {self.fix}" if self.fix else self.cause
+
+
 class SuiteTestFinished(NamedTuple):
     """The last word on one test of a suite; `failures` are fingerprints. `note` says why it had no
     (further) turns, and is empty when it had. `idle`: it was set up and ran no test case, though
@@ -237,6 +256,7 @@ Event = (
     | AttemptBlocked
     | LeftOut
     | JobRefused
+    | JobNotTested
     | SuiteTestFinished
     | JobFinished
     | RunFinished

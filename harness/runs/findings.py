@@ -9,7 +9,7 @@ import functools
 import os
 import pathlib
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.children.keeper import is_worth_it
 from fuzzfarm.harness.crashes import regressions, rulings
@@ -33,6 +33,8 @@ IMPROVEMENTS = 3
 OTHERS = 20
 """How many more inputs are tried while clean processes show another fingerprint."""
 
+TRIED_OUT = "-"
+"""Stands for the crash ID of a suspect that belongs to no crash."""
 UNSEEN = Failure("regression", "")
 """Stands for the failure of an input that was not seen failing yet."""
 
@@ -102,6 +104,31 @@ class Findings:
             Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
         )
 
+    def try_out(self, job: Job, data: bytes) -> None:
+        """Have an input tried that nobody saw failing. It counts only if it fails then.
+
+        It is dropped if a leak of the job is confirmed while it waits.
+        """
+        suspect = Suspect(
+            job, "", UNSEEN, data, TRIED_OUT, is_needed=lambda: not self.has_leak(job)
+        )
+        self._trials.add(suspect, can_wait=True)
+
+    def has_leak(self, job: Job) -> bool:
+        """Return whether a clean process confirmed a leak of this job."""
+        return any(self.found[crash].kind == "leak" for crash in self._crashes_of(job))
+
+    def unconfirmed(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
+        """Return the highest count among fingerprints that passed their trials, and its title."""
+        flaky = [
+            (count, self.found[known.crash].title)
+            for mark, count in counts.items()
+            if (known := self._known.get((job.selected.name, mark))) is not None
+            and known.crash is not None
+            and not self.found[known.crash].failed_again
+        ]
+        return max(flaky, default=(0, ""))
+
     def allow(self, job: Job, fingerprint: str, size_bytes: int) -> None:
         """Have `suspect` take an input of this size, unless a smaller one failed again: all
         verdicts are in."""
@@ -138,10 +165,17 @@ class Findings:
 
     def crashes_of(self, job: Job) -> int:
         """Distinct crashes that this job showed so far."""
+        return len(self._crashes_of(job))
+
+    def _crashes_of(self, job: Job) -> set[str]:
         name = job.selected.name
-        return len(
-            {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
-        )
+        return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
+
+    def only_of(self, jobs: Collection[str]) -> set[str]:
+        """Return the crashes that only the jobs with these names showed."""
+        mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
+        others = {known.crash for (of, _), known in self._known.items() if of not in jobs}
+        return {crash for crash in mine - others if crash}
 
     def judge(self, verdicts: list[Verdict]) -> Iterator[tuple[Job, CrashFound | Noticed]]:
         """Store what the verdicts say; yields each crash the first time it is seen in this run,

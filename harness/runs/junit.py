@@ -10,6 +10,7 @@ from typing import Final
 from fuzzfarm.harness.runs.events import (
     CrashFound,
     JobFinished,
+    JobNotTested,
     JobRefused,
     RunFinished,
     Said,
@@ -46,6 +47,10 @@ class Junit:
                 self._add(job, case, titles, f"{end.executions} executions", skipped=False)
             case JobRefused(message=message):
                 self._add(job, _case(job, job, 0.0), [], message, skipped=True)
+            case JobNotTested() as problem:
+                case = _case(job, "tested its subject", 0.0)
+                ET.SubElement(case, "error", type=problem.reason, message=_safe(problem.text))
+                self._jobs.setdefault(job, []).append(case)
             case RunFinished():
                 self._write()
 
@@ -66,8 +71,11 @@ class Junit:
         top = ET.Element("testsuites", name="fuzzfarm")
         for job, cases in self._jobs.items():
             suite = ET.SubElement(top, "testsuite", name=_safe(job), tests=str(len(cases)))
-            suite.set("errors", "0")
-            for plural, kind in (("failures", "failure"), ("skipped", "skipped")):
+            for plural, kind in (
+                ("errors", "error"),
+                ("failures", "failure"),
+                ("skipped", "skipped"),
+            ):
                 suite.set(plural, str(sum(case.find(kind) is not None for case in cases)))
             suite.set("time", f"{sum(float(case.get('time', 0)) for case in cases):.3f}")
             suite.extend(cases)

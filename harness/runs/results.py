@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.runs.ending import exit_code
 from fuzzfarm.harness.runs.estimate import chance_next_hour
-from fuzzfarm.harness.runs.events import JobFinished, RunFinished
+from fuzzfarm.harness.runs.events import JobFinished, JobNotTested, RunFinished
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.kinds import Suite
 
 
 def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
@@ -32,7 +38,44 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
     )
 
 
-def run_finished(places: Places, findings: Findings, options: Options, reason: str) -> RunFinished:
+def not_tested(places: Places, findings: Findings, reason: str) -> list[tuple[Job, JobNotTested]]:
+    """Return the jobs that began and fail the health check, in a run that ended for this reason."""
+    if reason not in ("budget", "executions", "nothing-left"):
+        return []  # the run was cut short, and its exit code shows that already
+    found = []
+    for index, running in enumerate(places.jobs):
+        totals, job = running.totals, running.job
+        refusal, code = running.refused or ("", 0)
+        # Other refusals are reported as jobs that could not run.
+        was_cut_short = code == MissingError.exit_code and totals.executions > 1
+        if not running.started or (refusal and not was_cut_short):
+            continue
+        is_suite = isinstance(job.selected.check, Suite)  # each scenario is retried by itself
+        facts = health.Facts(
+            executions=totals.executions,
+            refusal=refusal,
+            is_blind=totals.is_blind and not totals.edges,
+            instrument=job.selected.subject.instrument,
+            failures=totals.failures.total(),
+            unconfirmed=(0, "") if is_suite else findings.unconfirmed(job, totals.failures),
+            untested=totals.untested,
+            blocked=totals.blocked,
+            idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
+            waited_s=places.worked_s(index),
+            has_work=not running.over,
+        )
+        if (problem := health.check(facts)) is not None:
+            found.append((job, problem))
+    return found
+
+
+def run_finished(
+    places: Places,
+    findings: Findings,
+    options: Options,
+    reason: str,
+    unhealthy: Sequence[tuple[Job, JobNotTested]],
+) -> RunFinished:
     """Return the last event of a run that ended for this reason."""
     found = findings.found
     steady = options.steady
@@ -45,12 +88,16 @@ def run_finished(places: Places, findings: Findings, options: Options, reason: s
     back = tuple(crash for crash, said in certain.items() if said.regressed)
     known = tuple(crash for crash, said in certain.items() if not said.accepted)
     failing = {"new": new, "regressed": back, "known": known}
+    # A check that fails before it calls the subject has not found a bug of the subject.
+    broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
+    excused = findings.only_of(broken)
     return RunFinished(
         reason=reason,
         exit_code=exit_code(
             reason,
-            [crash for kind in options.fail_on for crash in failing[kind]],
+            [crash for kind in options.fail_on for crash in failing[kind] if crash not in excused],
             places.jobs,
+            is_healthy=not unhealthy,
         ),
         new_crashes=new,
         known_crashes=tuple(crash for crash, said in certain.items() if not said.new),

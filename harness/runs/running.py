@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import hashlib
 import pathlib
@@ -17,6 +18,7 @@ from fuzzfarm.harness.children.messages import (
     Begun,
     Blocked,
     Died,
+    Growing,
     Message,
     Over,
     Progress,
@@ -33,6 +35,7 @@ from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.tally import Tally
+from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.targets.kinds import OfBytes
 
 if TYPE_CHECKING:
@@ -52,24 +55,6 @@ as long."""
 MAX_LOG_BYTES = 16 << 20
 START_LIMIT_S = 120.0
 """Wall seconds that a worker has to import and instrument its subject."""
-
-
-@dataclasses.dataclass(slots=True)
-class Totals:
-    """Counts over all workers of the job; edges and features are the best of them."""
-
-    executions: int = 0
-    blocked: int = 0
-    """Executions that ended at an attempt that the sandbox blocked."""
-    edges: int = 0
-    features: int = 0
-    slowest_s: float = 0.0
-    sampled: int = 0
-    singletons: int = 0
-    note: str = ""
-    """Warning of the latest worker about this job, for a person; empty: none."""
-    silent: frozenset[str] | None = None
-    """Declared exceptions that excused nothing in any worker; None: no worker told yet."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -130,6 +115,9 @@ class Running:
         """Exit code and pid of the worker's fork, which waits to be told how to go on."""
         self._apart = False
         """Whether the prepared process refused the job, which then begins in another one."""
+        self._replaced = False
+        """Whether the worker ends on purpose, because a leak has used up a resource."""
+        self._untested_before: collections.Counter[str] = collections.Counter()
         self._rate = (time.monotonic(), 0, 0.0)
 
     @property
@@ -244,6 +232,7 @@ class Running:
             case Begun():
                 self.restarts += 1
                 self.tally.begin()
+                self._untested_before = self.totals.untested
             case Test():
                 self.tally.hear(message)
                 return
@@ -264,6 +253,8 @@ class Running:
             case Over():
                 self.over = True
                 return
+            case Growing(replaced=True):
+                self._replaced = True
             case Blocked(executions=executions):
                 self.totals.blocked += executions
                 return
@@ -299,7 +290,11 @@ class Running:
         self._before = self.totals.executions
         if self.is_done:
             self.over = True
+        replaced, self._replaced = self._replaced, False
         if self.refused is not None or self.over or apart:
+            return None
+        if replaced:
+            self.go_on()
             return None
         if not self.ready:
             self._stillborn += 1
@@ -362,6 +357,8 @@ class Running:
         totals.slowest_s = max(totals.slowest_s, said.slowest_s)
         if said.sampled >= totals.sampled:
             totals.sampled, totals.singletons = said.sampled, said.singletons
-        totals.note = said.note
+        totals.note, totals.scenario, totals.is_blind = said.note, said.scenario, said.is_blind
+        totals.failures.update(said.counts)
+        totals.untested = self._untested_before + collections.Counter(said.untested)
         silent = frozenset(said.silent)
         totals.silent = silent if totals.silent is None else totals.silent & silent

@@ -83,6 +83,9 @@ class Screen:
             if shown is None:
                 table.add_row(printable(job), self._state.get(job, ""))
                 continue
+            if shown.scenario:  # a suite has neither a rate nor coverage
+                table.add_row(printable(f"{job}: {shown.scenario}"), *[""] * 4, str(shown.crashes))
+                continue
             table.add_row(
                 printable(job),
                 f"{shown.executions:,}",

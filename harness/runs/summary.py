@@ -14,6 +14,7 @@ from fuzzfarm.harness.runs.events import (
     CrashTold,
     Event,
     JobFinished,
+    JobNotTested,
     JobRefused,
     JobStarted,
     LeftOut,
@@ -45,6 +46,7 @@ class Heard:
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
+    not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
 
     def note(self, job: str, event: Event) -> None:
         """Keep what the summary needs of an event."""
@@ -60,6 +62,8 @@ class Heard:
                 self.blocked.append((job, attempt))
             case LeftOut(kind=kind, names=names, reason=reason):
                 self.omissions.add(kind, names, reason)
+            case JobNotTested() as problem:
+                self.not_tested[job] = problem
             case JobRefused(message=message):
                 self.refused[job] = message
             case SuiteTestFinished() as test:
@@ -83,12 +87,11 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
         if end.executions and heard.tests and not end.edges:
             continue  # scenarios, which say themselves what came of them
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
-        yield f"  {_more(end, run)}"
+        if job not in heard.not_tested:
+            yield f"  {_more(end)}"
         if end.note:
             yield f"  {end.note}"
-    yield from heard.omissions.lines()
-    for job, message in heard.refusals().items():
-        yield f"{job}: did not run: {message}"
+    yield from shortcomings(heard)
     if idle:
         yield idle
     references = heard.references & heard.finished.keys()
@@ -99,6 +102,17 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
             f"where no bug is expected; `fuzz list {target}` shows packages that can be tested"
         )
     yield _last(run)
+
+
+def shortcomings(heard: Heard) -> Iterator[str]:
+    """Yield what was left out, the jobs that could not run, and those that tested nothing."""
+    yield from heard.omissions.lines()
+    problems = {job.partition("#")[0]: it for job, it in heard.not_tested.items()}
+    for job, message in sorted(heard.refusals().items()):
+        if job not in problems:
+            yield f"{job}: did not run: {message}"
+    for job, problem in sorted(problems.items()):
+        yield f"{job}: did not test its subject: {problem.text}"
 
 
 def crash_line(found: CrashFound) -> str:
@@ -143,12 +157,9 @@ def crashes(heard: Heard, run: RunFinished) -> Iterator[str]:
 
 
 def blocked_attempts(heard: Heard) -> Iterator[str]:
-    """Yield the attempts that the sandbox blocked, and the executions that they ended."""
+    """Yield the attempts that the sandbox blocked, and crashes that it may have caused."""
     for job, attempt in heard.blocked:
         yield from blocked.lines(job, attempt)
-    for job, end in heard.finished.items():
-        if blocked.is_mostly_blocked(end.blocked_executions, end.executions):
-            yield f"{job}: did not test its subject, because the sandbox ended most executions"
     doubts = [line for found in heard.found.values() if (line := blocked.doubt(found))]
     yield from doubts
     if heard.blocked or doubts:
@@ -161,10 +172,16 @@ def _is_idle(test: SuiteTestFinished) -> bool:
 
 
 def _tests(tests: list[SuiteTestFinished]) -> Iterator[str]:
-    """One line for each test of a suite."""
+    """Yield a line for each test that ran, and one for each reason why others did not."""
+    reasons = Counter(test.note for test in tests if _is_idle(test))
+    alike = Omissions()
     for test in tests:
         if _is_idle(test):
-            yield f"{test.test}: {test.note or 'had no turn: give more time'}"
+            reason = test.note or "had no turn: give more time"
+            if reasons[test.note] == 1:
+                yield f"{test.test}: {reason}"
+            else:
+                alike.add("test", [test.test], reason)
             continue
         failing = len(test.failures)
         yield (
@@ -173,6 +190,7 @@ def _tests(tests: list[SuiteTestFinished]) -> Iterator[str]:
             + (f", fails in {failing} way{'' if failing == 1 else 's'}" if failing else "")
             + (f"; {test.note}" if test.note else "")
         )
+    yield from alike.lines()
     idle = sum(map(_is_idle, tests))
     if idle:
         yield f"{idle} of {len(tests)} tests ran no test case"
@@ -191,10 +209,8 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
     )
 
 
-def _more(end: JobFinished, run: RunFinished) -> str:
+def _more(end: JobFinished) -> str:
     """Whether more time would be worth it."""
-    if not end.executions and run.reason == "nothing-left":
-        return "nothing was tried: none of it can run"
     if not end.executions:
         return f"nothing was tried: not ready after {end.active_s:.0f} s; give it more time"
     if end.chance_next_hour is None:

@@ -46,11 +46,12 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.growth import Growth
 from fuzzfarm.harness.runs.leaks import screened
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
-from fuzzfarm.harness.runs.results import job_finished, run_finished
+from fuzzfarm.harness.runs.results import job_finished, not_tested, run_finished
 from fuzzfarm.harness.runs.running import Death, Running
 from fuzzfarm.harness.runs.trials import Trials
 
@@ -85,6 +86,7 @@ class Supervisor:
         suffix = home_option(home.root) if options.elsewhere else ""
         self._suffix = suffix
         self._findings = Findings(home, options.run, self._trials, suffix)
+        self._growth = Growth(self._findings)
         self._held: list[Sighted] = []
         """Sightings of a steady run, whose trials begin when all jobs are over."""
         self._told: set[str] = set()
@@ -123,11 +125,16 @@ class Supervisor:
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
         yield from self._blocked()
+        for job, text in self._growth.unexplained():
+            yield self._said(Noticed(text), job)
         yield from self._last_words()
+        unhealthy = not_tested(self._places, self._findings, reason)
+        for job, problem in unhealthy:
+            yield self._said(problem, job)
         for job, told in self._findings.told():
             yield self._said(told, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._said(run_finished(self._places, self._findings, options, reason))
+        yield self._said(run_finished(self._places, self._findings, options, reason, unhealthy))
         if broke is not None:
             raise broke
 
@@ -244,6 +251,8 @@ class Supervisor:
                 data = pathlib.Path(name).read_bytes()
                 recent = pathlib.Path(name).with_suffix(RECENT)
                 self._suspect((running.job, mark, from_record(record), data, recent))
+            case messages.Growing():
+                self._growth.hear(running.job, message)
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
                     yield self._said(event, running.job)
@@ -284,6 +293,7 @@ class Supervisor:
             mark = fingerprint(death.failure, running.job.selected.subject.instrument)
             self._suspect((running.job, mark, death.failure, death.data, None))
             self._findings.count(running.job, {mark: 1})
+            running.totals.failures[mark] += 1
             sha256 = running.avoid(death.data)
             if not self._options.steady:
                 running.corpus.judge(running.reader, {sha256: SPENT})
@@ -328,6 +338,7 @@ class Supervisor:
                     crashes=self._findings.crashes_of(running.job),
                     slowest_s=totals.slowest_s,
                     active_s=round(self._places.turns.ran_s(index), 3),
+                    scenario=totals.scenario,
                 ),
                 running.job,
             )

@@ -35,11 +35,6 @@ class Tally:
             idle=said.idle,
         )
 
-    @property
-    def idle(self) -> bool:
-        """Whether a test was set up and ran no test case."""
-        return any(test.idle for test in self.finished())
-
     def finished(self) -> list[SuiteTestFinished]:
         """Totals, in the order of the suite."""
         return together([*self._before.values(), *self._now.values()])

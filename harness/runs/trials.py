@@ -39,6 +39,8 @@ class Suspect:
     """The crash is in the home: that its input passes is a fact about it."""
     earlier: Callable[[], Sequence[bytes]] = tuple
     """Finds inputs that ran before it in the same process."""
+    is_needed: Callable[[], bool] = lambda: True
+    """Whether it is still worth a trial when its turn comes."""
 
     @property
     def most_tries(self) -> int:
@@ -146,8 +148,13 @@ class Trials:
                 verdicts += self._look_back(trial, outcome)
                 continue
             verdicts += self._heard(trial, outcome)
+        # A verdict may make waiting suspects needless, so it is judged before they begin.
         while (self._waiting or self._later) and len(self._running) < self._at_once:
+            if not self._waiting and any(it.failure.kind == "leak" for it in verdicts):
+                break
             suspect = (self._waiting or self._later).popleft()
+            if not suspect.is_needed():
+                continue
             if suspect.most_tries:
                 self._running.append(self._start(suspect, 1))
             else:
@@ -159,6 +166,8 @@ class Trials:
         self._running.remove(trial)
         if outcome.failure is not None and outcome.fingerprint is not None:
             trial.failed += 1
+            if outcome.smaller:
+                trial.suspect = dataclasses.replace(trial.suspect, data=outcome.smaller)
             trial.last = Verdict(
                 *(trial.suspect, outcome.failure, outcome.fingerprint),
                 *(trial.failed, trial.tries),

@@ -10,7 +10,7 @@ import pytest
 
 from fuzzfarm.harness.sandbox import attempts, landlock
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, Rules
-from fuzzfarm.harness.tests.sandboxed import (
+from fuzzfarm.harness.tests.projects import (
     MODES,
     SEED,
     needs_landlock,

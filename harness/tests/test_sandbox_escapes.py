@@ -15,7 +15,7 @@ import pytest
 
 from fuzzfarm.harness.runs import blocked
 from fuzzfarm.harness.runs.events import from_json
-from fuzzfarm.harness.tests.sandboxed import MODES, SEED, STRICT, snapshot, write_project
+from fuzzfarm.harness.tests.projects import MODES, SEED, STRICT, snapshot, write_project
 
 IN_PYTHON = {
     "overwrite": "open(victim, 'w').write('lost')",

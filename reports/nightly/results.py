@@ -49,7 +49,7 @@ def result(job: Job, run: Run | None) -> Result:
         return Result(job, PASSED, "", ended.wall_s, rows)
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
-    refused = [item.refused for item in run.jobs.values() if item.refused]
+    refused = [why for item in run.jobs.values() if (why := item.not_tested or item.refused)]
     return Result(job, MISSING, refused[0] if refused else ended.reason, ended.wall_s, rows)
 
 

@@ -158,7 +158,9 @@ class Page:
             states=collections.Counter(bug.state for bug in self._bugs),
             executions=sum(it.executions for it in totals),
             runs=self._runs,
-            refused=sum(bool(one.job.refused) for one in runs.latest(self._runs)),
+            refused=sum(
+                bool(one.job.refused or one.job.not_tested) for one in runs.latest(self._runs)
+            ),
             withheld=self._withheld,
             problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
         )

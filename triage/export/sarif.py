@@ -33,6 +33,7 @@ _HELP: Final = {
     "oracle": "The subject answered, but not as the check demands.",
     "hang": "The subject used all the CPU time that one input may take.",
     "memory": "The subject used all the memory that one input may take.",
+    "leak": "The subject keeps more memory, file descriptors or threads with each execution.",
     "death": "The process ended natively, which is often a fault in memory safety.",
 }
 

@@ -65,6 +65,11 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     FarmError when its target, check or subject is not there any more, or when their code cannot
     be copied into one file.
     """
+    if crash.kind == "leak":
+        raise FarmError(
+            f"{crash.id} is a leak, which no single execution shows: use `triage keep {crash.id}`, "
+            "so that every run checks it"
+        )
     case = _case(crash, registry)
     wanted = (_start(case.check.check), _start(case.subject.adapter))
     closure = (library or Library()).closure(_roots(case), wanted)

@@ -32,6 +32,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import Registry
 from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, minimize_job
+from fuzzfarm.triage.minimize.leaks import minimize_leak
 
 ORIGINAL = "original"
 UNFINISHED = pathlib.Path("minimizing", "input")
@@ -68,9 +69,11 @@ def minimize_crash(
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("minimize-", home.runs) as folder:
         try:
-            result = minimize_job(
-                job, crash.data, folder, exact_fingerprint(crash), options, save.take
-            )
+            mark = exact_fingerprint(crash)
+            if crash.kind == "leak":
+                result = minimize_leak(home, job, crash, mark)
+            else:
+                result = minimize_job(job, crash.data, folder, mark, options, save.take)
         finally:
             save.flush()
     if result.complete:

@@ -16,14 +16,14 @@ from typing import Final
 
 from hypothesis.database import choices_from_bytes
 
-from fuzzfarm.harness.children import last_input, life, limits
+from fuzzfarm.harness.children import blindness, last_input, life, limits
 from fuzzfarm.harness.children.backlog import Item
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.choices import questions
 from fuzzfarm.harness.children.choices.cases import Case
 from fuzzfarm.harness.children.choices.drawn import Drawn
 from fuzzfarm.harness.children.choices.feedback import Feedback
-from fuzzfarm.harness.children.choices.search import Search, Surroundings, words
+from fuzzfarm.harness.children.choices.search import MANY, Search, Surroundings, words
 from fuzzfarm.harness.children.choices.shelf import Shelf
 from fuzzfarm.harness.children.keeper import Keeper
 from fuzzfarm.harness.children.loading import Loaded
@@ -34,6 +34,7 @@ from fuzzfarm.targets import exemptions, remarks
 
 REPORT_S: Final = 0.5
 """Wall seconds between two progress messages."""
+REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
 class Engine:
@@ -82,6 +83,9 @@ class Engine:
     def report(self) -> None:
         """Say where this process stands."""
         explorer = self._search.explorer
+        is_blind = explorer.executions > 1 and not explorer.pool.has_seen_a_branch()
+        is_rejected = explorer.executions >= MANY and not explorer.valid
+        rejected = {REJECTED: explorer.executions} if is_rejected else {}
         progress = Progress(
             executions=explorer.executions,
             slowest_s=self._watch.slowest_s,
@@ -92,6 +96,8 @@ class Engine:
             singletons=explorer.rarity.singletons,
             silent=exemptions.silent(),
             note="; ".join(filter(None, (self._search.warning, remarks.told()))),
+            is_blind=is_blind and blindness.expects_coverage(self._loaded.own),
+            untested=remarks.untested_counts() | rejected,
         )
         self._channel.say(progress)
 

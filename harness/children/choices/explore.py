@@ -7,6 +7,7 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.children import leaks
 from fuzzfarm.harness.children.choices.cases import Case, Steps
 from fuzzfarm.harness.children.choices.feedback import Feature, Feedback
 from fuzzfarm.harness.children.choices.internals import ConjectureData, Status
@@ -136,6 +137,8 @@ class Explorer:
 
     def attempt(self, tokens: Sequence[Token]) -> ConjectureData | None:
         """Run these tokens, and what chance adds; as `step`."""
+        if leaks.watch is not None:
+            leaks.watch.before_execution()
         data = self._data = ConjectureData(
             random=self._rng,
             provider=Guided,
@@ -146,6 +149,8 @@ class Explorer:
 
     def replay(self, choices: Sequence[Any]) -> ConjectureData | None:
         """Run stored choices as they are; as `step`."""
+        if leaks.watch is not None:
+            leaks.watch.before_execution()
         data = ConjectureData.for_choices(choices, observer=self._recorder())
         return self._judge(data, *self._run(data))
 

@@ -91,6 +91,10 @@ class Pool:
         """Number of known features that are branches."""
         return len({branch_of(feature) for feature in self._owners if type(feature) is int})
 
+    def has_seen_a_branch(self) -> bool:
+        """Return whether any execution took a branch, also a failing one."""
+        return any(type(feature) is int for feature in self._seen)
+
     def has_seen(self, feature: Feature) -> bool:
         """Whether any execution showed the feature."""
         return feature in self._seen

@@ -1,4 +1,4 @@
-"""Projects for the tests of the sandbox: one target, with a check for each given function body."""
+"""Small projects with one target, in folders of their own, and commands that run in them."""
 
 from __future__ import annotations
 
@@ -116,6 +116,20 @@ def write_project(
     )
     (project.folder / "mine/code.py").write_text(code)
     (project.folder / "mine/corpus/seeds/seed").write_bytes(SEED)
+    return project
+
+
+def write_target(
+    parent: pathlib.Path, checks: str, code: str, instrument: str = "mine.code"
+) -> Project:
+    """Write a project whose target `mine` has these checks, given as the source of a dictionary."""
+    project = write_project(parent, {})
+    (project.folder / "mine/__init__.py").write_text(
+        "from fuzzfarm.targets.kinds import *\n"
+        f"SUBJECT = Subject('mine.code:adapter', 'own code', instrument=({instrument!r},))\n"
+        f"TARGET = Target(subjects={{'own': SUBJECT}}, checks={checks})\n"
+    )
+    (project.folder / "mine/code.py").write_text(f"def adapter(): pass\n{textwrap.dedent(code)}")
     return project
 
 

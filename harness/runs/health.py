@@ -1,0 +1,116 @@
+"""The health check: decides whether a job really tested its subject, and if not, why.
+
+A run with a job that did not is never reported as clean.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final
+
+from fuzzfarm.harness.runs.events import JobNotTested
+from fuzzfarm.harness.sandbox.attempts import TABLE
+
+MIN_FAILURES: Final = 3
+"""Unconfirmed failures below which they are bad luck, however few executions there were."""
+NEARLY_ALL: Final = 0.9
+"""Share of the executions that stands for all: the last ones of a run may not be counted."""
+UNREACHED: Final = "unreached"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Facts:
+    """What is known of a job at the end of a run."""
+
+    executions: int
+    refusal: str = ""
+    """The reason for which the job ended early; empty if it did not."""
+    is_blind: bool = False
+    """Whether it should have seen coverage, and saw none."""
+    instrument: tuple[str, ...] = ()
+    failures: int = 0
+    unconfirmed: tuple[int, str] = (0, "")
+    """Count and title of its most frequent failure that no clean process showed."""
+    untested: Mapping[str, int] = dataclasses.field(default_factory=dict)
+    """Executions that gave no verdict, by reason."""
+    blocked: int = 0
+    idle_tests: tuple[str, ...] = ()
+    """Tests that were set up and ran no test case."""
+    waited_s: float = 0.0
+    has_work: bool = True
+    """Whether something was left to run when it ended."""
+
+
+def check(facts: Facts) -> JobNotTested | None:
+    """Return why a job did not test its subject; None if it did."""
+    return next((problem for rule in _RULES for problem in rule(facts)), None)
+
+
+def _ended_early(facts: Facts) -> Iterator[JobNotTested]:
+    if facts.refusal:
+        cause = f"it ended after {facts.executions:,} executions: {facts.refusal}"
+        yield JobNotTested("ended", cause, "")
+
+
+def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
+    if facts.executions:
+        return
+    if facts.has_work:
+        cause = f"nothing was tried: not ready after {facts.waited_s:.0f} s"
+        yield JobNotTested("idle", cause, "give it more time")
+    else:
+        yield JobNotTested("idle", "nothing was tried: none of it can run", "see the reasons above")
+
+
+def _has_idle_tests(facts: Facts) -> Iterator[JobNotTested]:
+    if facts.idle_tests:
+        first, *others = facts.idle_tests
+        names = f"{first} and {len(others)} more" if others else first
+        yield JobNotTested("idle", f"{names} ran no test case", "see the reasons above")
+
+
+def _was_blocked(facts: Facts) -> Iterator[JobNotTested]:
+    if 2 * facts.blocked > facts.executions:
+        fix = f"allow what it needs under [{TABLE}]"
+        yield JobNotTested("blocked", "the sandbox ended most executions", fix)
+
+
+def _gave_no_verdict(facts: Facts) -> Iterator[JobNotTested]:
+    if 2 * sum(facts.untested.values()) > facts.executions:
+        reason = max(facts.untested, key=facts.untested.__getitem__)
+        yield JobNotTested("undecided", f"most executions gave no verdict, because {reason}", "")
+
+
+def _saw_nothing(facts: Facts) -> Iterator[JobNotTested]:
+    if not facts.is_blind:
+        return
+    modules = ", ".join(facts.instrument) or "the project"
+    if facts.failures >= NEARLY_ALL * facts.executions:
+        cause = f"every input failed before it reached {modules}"
+        yield JobNotTested(UNREACHED, cause, "correct the check, its adapter or `instrument`")
+    else:
+        fix = "name the modules that the check really runs in `instrument`"
+        yield JobNotTested("blind", f"no branch of {modules} was reached", fix)
+
+
+def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
+    count, title = facts.unconfirmed
+    if count >= MIN_FAILURES and 2 * count > facts.executions:
+        cause = (
+            f"{count:,} of {facts.executions:,} executions failed in a way that no clean process "
+            f"shows ({title})"
+        )
+        fix = "look for state that one execution leaves for the next, and reset it in the check"
+        yield JobNotTested("unconfirmed", cause, fix)
+
+
+_RULES: Final[tuple[Callable[[Facts], Iterator[JobNotTested]], ...]] = (
+    _ended_early,
+    _did_nothing,
+    _was_blocked,
+    _gave_no_verdict,
+    _failed_unconfirmed,
+    _saw_nothing,
+    _has_idle_tests,
+)
