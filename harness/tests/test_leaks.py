@@ -33,11 +33,11 @@ LEAKS = {
         LIBC = ctypes.CDLL(None)
         def check(data, subject):
             passing = bytes(500_000)
-            if not LIBC.malloc(50_000):  # leaks
+            if not LIBC.malloc(100_000):  # leaks
                 raise MemoryError
         """,
         "memory",
-        50_000,
+        100_000,
     ),
     "table of all inputs": (
         FUZZ,
