@@ -14,6 +14,7 @@ import typing
 from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.runs.events import (
+    AttemptBlocked,
     Compared,
     CrashFound,
     Event,
@@ -22,6 +23,7 @@ from fuzzfarm.harness.runs.events import (
     JobNotTested,
     JobRefused,
     JobStarted,
+    LeftOut,
     Noticed,
     Progress,
     RunFinished,
@@ -32,6 +34,8 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
     from_json,
 )
+from fuzzfarm.harness.runs.omissions import line_of
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
 
 @dataclasses.dataclass(slots=True)
@@ -150,8 +154,11 @@ def _hear(run: Run, said: Said, number: int) -> None:
                 run.problems.append(f"line {number} is a further RunFinished")
             run.finished = event
         case Noticed(message=message):
-            text = f"{said.job}: {message}" if said.job else message
-            run.notices[text] = run.notices.get(text, 0) + 1
+            _notice(run, said.job, message)
+        case AttemptBlocked(action=action, resource=resource, setting=setting):
+            _notice(run, said.job, f"{BLOCKED} {action} {resource}; {remedy(setting)}")
+        case LeftOut(kind=kind, names=names, reason=reason):
+            _notice(run, said.job, line_of(kind, names, reason))
         case CrashFound():
             run.crashes[event.crash] = event
             jobs = run.crash_jobs.setdefault(event.crash, [])
@@ -162,6 +169,11 @@ def _hear(run: Run, said: Said, number: int) -> None:
         case _:
             name = said.job or "(no job)"
             _hear_job(run.jobs.setdefault(name, Job(name)), event)
+
+
+def _notice(run: Run, job: str | None, message: str) -> None:
+    text = f"{job}: {message}" if job else message
+    run.notices[text] = run.notices.get(text, 0) + 1
 
 
 def _hear_job(job: Job, event: Event) -> None:

@@ -241,8 +241,8 @@ def _bring(folder: pathlib.Path, brings: tuple[pathlib.Path, ...]) -> None:
         link = folder / place.name
         if link.is_symlink() and link.readlink() == place:
             continue
-        fresh = folder / f".{place.name}-{os.getpid()}"
-        fresh.unlink(missing_ok=True)
+        # Threads share a process ID, and so may processes of two containers with one home.
+        fresh = folder / f".{place.name}-{os.urandom(8).hex()}"
         fresh.symlink_to(place)
         fresh.replace(link)
 

@@ -120,13 +120,16 @@ class Worker:
         spec.write(path)
         arguments = [str(python), "-P", "-c", CODE, engine, str(path)]
         self._log = Log(self.folder)
-        with self._log.open() as log:
-            all_fds = (*fds, log.fileno())
+        with contextlib.ExitStack() as undo, contextlib.ExitStack() as of_child:
+            for pipe in (self._messages, self._stats):
+                undo.callback(pipe.close)
+                of_child.callback(pipe.close_child)
+            undo.callback(self._log.close)
+            all_fds = (*fds, of_child.enter_context(self._log.open()).fileno())
             self._process = (
                 _Started(arguments, all_fds, requests) if begin is None else begin(path, all_fds)
             )
-        for pipe in (self._messages, self._stats):
-            pipe.close_child()
+            undo.pop_all()
         self.paused = False
         self.heard_s = time.monotonic()
         """When the child last said something, later by the time that it was paused since."""

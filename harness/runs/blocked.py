@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.runs.events import AttemptBlocked, CrashFound
 from fuzzfarm.harness.runs.telling import preview
-from fuzzfarm.harness.sandbox.attempts import TABLE, Attempt, remedy
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
 
 _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]")
 
@@ -54,7 +54,7 @@ def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
     """Yield the report of one attempt: what it was, its input, and the setting that allows it."""
     prefix = f"{job}: " if job else ""
     resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
-    yield f"{prefix}the sandbox blocked an attempt to {blocked.action} {resource}"
+    yield f"{prefix}{BLOCKED} {blocked.action} {resource}"
     if blocked.input is None:
         yield "  no input was running"
     else:

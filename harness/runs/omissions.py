@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.runs.events import LeftOut
@@ -27,8 +27,12 @@ class Omissions:
     def lines(self) -> Iterator[str]:
         """Yield one line for each kind and reason."""
         for (kind, reason), known in self._names.items():
-            names = list(known)
-            more = f" and {len(names) - SHOWN:,} more" if len(names) > SHOWN else ""
-            subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
-            state = "left out" if kind == "test" else "not instrumented"
-            yield f"{subject} {state} ({', '.join(names[:SHOWN])}{more}): {reason}"
+            yield line_of(kind, list(known), reason)
+
+
+def line_of(kind: str, names: Sequence[str], reason: str) -> str:
+    """Return the line about what was left out for one reason."""
+    more = f" and {len(names) - SHOWN:,} more" if len(names) > SHOWN else ""
+    subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
+    state = "left out" if kind == "test" else "not instrumented"
+    return f"{subject} {state} ({', '.join(names[:SHOWN])}{more}): {reason}"

@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS
 
 TABLE: Final = "tool.fuzzfarm.sandbox"
+BLOCKED: Final = "the sandbox blocked an attempt to"
 ALLOW_NETWORK: Final = "network = true"
 CONNECT: Final = "connect to"
 MAX_PER_JOB: Final = 10

@@ -156,7 +156,7 @@ def _link(mirror: pathlib.Path, original: str, names: Iterable[str]) -> None:
     mirror.mkdir(parents=True, exist_ok=True)
     for name in names:
         with contextlib.suppress(FileExistsError):  # the folder that leads to the scratch folder
-            os.symlink(f"{original.rstrip('/')}/{name}", f"{mirror}/{name}")  # noqa: PTH211 - faster
+            (mirror / name).symlink_to(f"{original.rstrip('/')}/{name}")
 
 
 def _use_temporary(folder: pathlib.Path) -> None:

@@ -18,10 +18,9 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.sandbox import addresses, mounts
-from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, remedy
+from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
 
-BLOCKED: Final = "the sandbox blocked an attempt to"
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _SQLITE_DENIALS: Final = ("SQLITE_READONLY", "SQLITE_CANTOPEN")
 _MAX_CHAIN: Final = 50
@@ -92,10 +91,11 @@ class Guard:
             return None
         for link in _chain(error):
             code = getattr(link, "sqlite_errorname", None)
+            texts = link.args
             if self._database and isinstance(code, str) and code.startswith(_SQLITE_DENIALS):
                 # SQLite writes in native code, and needs the whole folder for its journal.
-                link = self._denial("write to", self._database, is_entry=True)  # noqa: PLW2901 - stands for it
-            for text in link.args:
+                texts = self._denial("write to", self._database, is_entry=True).args
+            for text in texts:
                 if isinstance(text, str) and BLOCKED in text:
                     return text[text.index(BLOCKED) :].partition("\n")[0]
         return None

@@ -96,13 +96,19 @@ def write_example(package: pathlib.Path, name: str, example: Example) -> None:
         (folder / "corpus" / "seeds" / str(number)).write_bytes(seed)
 
 
-def write_project(folder: pathlib.Path, examples: dict[str, Example]) -> pathlib.Path:
-    """A user's project in `folder` whose targets are the examples; returns the folder."""
+def write_project(
+    folder: pathlib.Path, examples: dict[str, Example], writable: str = ""
+) -> pathlib.Path:
+    """Write a user's project whose targets are the examples, and return its folder.
+
+    The sandbox lets them change the path `writable`, where they leave traces for a test.
+    """
     package = folder / "examples"
     package.mkdir(parents=True)
     (package / "__init__.py").write_text("", encoding="utf-8")
+    sandbox = f'sandbox.write = ["{writable}"]\n' if writable else ""
     (folder / "pyproject.toml").write_text(
-        '[tool.fuzzfarm]\ntargets = ["examples"]\n', encoding="utf-8"
+        f'[tool.fuzzfarm]\ntargets = ["examples"]\n{sandbox}', encoding="utf-8"
     )
     for name, example in examples.items():
         write_example(package, name, example)

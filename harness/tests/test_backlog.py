@@ -94,7 +94,9 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
         mutate="examples.{name}.mutator:mutate",
         mutator=mutator,
     )
-    made = write_project(tmp_path_factory.mktemp("project"), {"slow": example})
+    made = write_project(
+        tmp_path_factory.mktemp("project"), {"slow": example}, writable="$FUZZ_HOME"
+    )
     folder = made / "examples" / "slow"
     (folder / "twin.py").write_text(subject(7, 77), encoding="utf-8")
     init = (folder / "__init__.py").read_text(encoding="utf-8")

@@ -50,7 +50,7 @@ FLAKY = """
 
 def _farm(place: pathlib.Path, **examples: Example) -> Farm:
     """A committed project of these targets, and a home beside it."""
-    project = write_project(place / "project", examples)
+    project = write_project(place / "project", examples, writable=".")
     (project / ".gitignore").write_text("__pycache__/\nseen\ntimes\n", encoding="utf-8")
     git(project, "init", "--quiet")
     git(project, "add", "--all")

@@ -51,12 +51,11 @@ def play(data, subject):
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path) -> Farm:
-    project = write_project(tmp_path, {})
+    project = write_project(tmp_path, {}, writable=".")
     folder = project / "examples" / "scenes"
     folder.mkdir(parents=True)
     (folder / "__init__.py").write_text(TARGET, encoding="utf-8")
     (project / "examples" / "__init__.py").write_text('"""Examples."""\n', encoding="utf-8")
-    (project / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["examples"]\n')
     return Farm(tmp_path / "home", project)
 
 

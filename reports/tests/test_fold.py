@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -9,15 +10,18 @@ from fuzzfarm.harness.crashes.crash import Crash, Sighting, of
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.runs.events import (
     KINDS,
+    AttemptBlocked,
     Compared,
     CrashFound,
     CrashTold,
     Event,
     InputKept,
     JobFinished,
+    JobNotTested,
     JobReady,
     JobRefused,
     JobStarted,
+    LeftOut,
     Noticed,
     Progress,
     RunFinished,
@@ -188,8 +192,21 @@ def map_json(events: list[Event], job: str | None) -> list[str]:
     return [to_json(Said("r", 1.0, job, event)) + "\n" for event in events]
 
 
+SHORTCOMINGS = {
+    "the sandbox blocked an attempt to create /a": AttemptBlocked("create", "/a", "s", None, 0, ""),
+    "1 package was not instrumented": LeftOut("package", ("fast",), "it is compiled"),
+    "did not test its subject: the cause; the fix": JobNotTested("blind", "the cause", "the fix"),
+}
+
+
+@pytest.mark.parametrize("words", SHORTCOMINGS)
+def test_the_page_shows_what_a_job_could_not_do(words: str) -> None:
+    assert words in page(fold("r", journal([*EVENTS[:7], (A, SHORTCOMINGS[words])])))
+
+
 def test_every_kind_of_event_is_known_here() -> None:
     """A new kind must be folded, or be left out on purpose."""
     gate = (Compared("main (0123)", ("a.py",)), TargetChosen("resp", True, "a.py changed"))
-    assert set(KINDS) == {type(event).__name__ for event in (*gate, *(one for _, one in EVENTS))}
+    others = [event for _, event in EVENTS] + list(SHORTCOMINGS.values())
+    assert set(KINDS) == {type(event).__name__ for event in (*gate, *others)}
     assert not fold("r", journal([(None, event) for event in gate])).jobs
