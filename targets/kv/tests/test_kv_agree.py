@@ -270,10 +270,10 @@ def test_a_server_that_is_late_to_be_emptied_is_replaced(pair, monkeypatch) -> N
     assert (pair.judge.pid == before, pair.judge.ask(b"GET", b"s")) == (False, None)
 
 
-def test_a_command_that_kills_is_named() -> None:
+def test_a_command_that_kills_is_named(monkeypatch) -> None:
     """`DEBUG` is never sent: here it stands for a bug that a data command has."""
     pair = subjects.valkeylite()
-    repertoire.current().commands["DEBUG"] = Command((b"DEBUG",), "string", ())
+    monkeypatch.setitem(repertoire.current().commands, "DEBUG", Command((b"DEBUG",), "string", ()))
     pair.judge.ask(b"ACL", b"SETUSER", b"default", b"-debug")
     with pytest.raises(Violation, match="agree: DEBUG: the server died with exit code -11"):
         agree.check(b"SET s 1\nDEBUG SEGFAULT\nGET s\n", pair)
