@@ -19,6 +19,10 @@ class MissingError(FarmError):
     exit_code = 3
 
 
+class ServerGoneError(MissingError):
+    """A server that the farm did not start has stopped accepting or answering connections."""
+
+
 def one_line(error: BaseException) -> str:
     """Someone else's error message on one line, cut if it is long."""
     text = " ".join(str(error).split())

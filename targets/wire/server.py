@@ -38,7 +38,8 @@ def not_started(why: str, *, again: bool) -> MissingError | Undecided:
     """The error for a server that does not come up. One that did before (`again`) is tried once
     more with the next dialog: the machine may be too busy for a moment."""
     if again:
-        return Undecided("servers did not start again in time")
+        reason = "the server did not start again after a failure: see whether it starts by hand"
+        return Undecided("servers did not start again in time", reason)
     return MissingError(f"the server does not start: {why}")
 
 

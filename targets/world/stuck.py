@@ -17,20 +17,30 @@ LOOK_S: Final = 0.05
 """Wall seconds between two looks, for whoever waits."""
 HANGS, SLEEPS, FROZEN = "hangs", "sleeps over a request", "frozen"
 """What a process does, in words."""
+DISTURBED: Final = (
+    "another process killed or froze the servers: see whether the machine is out of memory"
+)
 _TICKS: Final = os.sysconf("SC_CLK_TCK")
 
 
 class Undecided(Exception):
-    """The end of a dialog that shows nothing, as somebody else ended or froze the server."""
+    """The end of an execution without a verdict, such as when somebody else froze the server."""
+
+    def __init__(self, remark: str, reason: str = "") -> None:
+        """`reason` is for `remarks.untested`. It is empty for what is common in a healthy run."""
+        super().__init__(remark)
+        self.reason = reason
 
     def remark(self) -> None:
-        """Have the summary of the run tell it."""
+        """Count this execution for the summary and the health check of the run."""
         remarks.remark(str(self))
+        if self.reason:
+            remarks.untested(self.reason)
 
 
 def disturbed(what: str) -> Undecided:
     """The error for a server that somebody else `killed`, or that is `frozen`."""
-    return Undecided(f"servers {what} by somebody else, and started again")
+    return Undecided(f"servers {what} by somebody else, and started again", DISTURBED)
 
 
 class Patience:
