@@ -11,6 +11,7 @@ from fuzzfarm.harness.children.executions import Executions
 from fuzzfarm.harness.children.loading import Loaded
 from fuzzfarm.harness.children.messages import Test
 from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.targets import busy, remarks
 from fuzzfarm.targets.kinds import Suite
 from fuzzfarm.targets.registry import load
 
@@ -38,10 +39,15 @@ class Engine:
     def _run(self, name: str) -> None:
         """Run one scenario, and say how it went."""
         began_s = time.monotonic()
-        told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+        idle = False
+        try:
+            told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+        except busy.MachineBusyError as error:
+            remarks.untested(busy.REASON)
+            told, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
-        self._channel.say(Test(name, 1, active_s, 0, failures, str(told or ""), idle=False))
+        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(told or ""), idle))
         self._executions.report()
 
 

@@ -38,7 +38,7 @@ def nightly(
     """Run the jobs of a night here, one after the other: what [tool.fuzzfarm.nightly] selects.
 
     Ends with a table: thresholds beside what was measured. Exit 1 when a job failed, 3 when one did
-    not run, 130 when interrupted.
+    not run or was not measured, 130 when interrupted.
     """
     if not 0 < scale <= LARGEST:
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST}")

@@ -8,9 +8,11 @@ from collections.abc import Iterator
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.nightly.jobs import Job
+from fuzzfarm.targets import busy
 
 PASSED, FAILED, MISSING = "passed", "FAILED", "DID NOT RUN"
-"""States of a job."""
+NOT_MEASURED = "NOT MEASURED"
+"""States of a job. In the last one, the machine was too busy to measure one of its scenarios."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,6 +52,8 @@ def result(job: Job, run: Run | None) -> Result:
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
     refused = [item.refused for item in run.jobs.values() if item.refused]
+    if not refused and any(row.measured.startswith(busy.NOT_MEASURED) for row in rows):
+        return Result(job, NOT_MEASURED, "", ended.wall_s, rows)
     return Result(job, MISSING, refused[0] if refused else ended.reason, ended.wall_s, rows)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 
 from fuzzfarm.harness.runs.summary import counted
-from fuzzfarm.reports.nightly.results import FAILED, PASSED, Result, Row
+from fuzzfarm.reports.nightly.results import FAILED, NOT_MEASURED, PASSED, Result, Row
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.triage.markup import code, inline
 from fuzzfarm.triage.text import safe
@@ -37,7 +37,7 @@ def markdown(results: Sequence[Result], links: Mapping[str, str] = MappingProxyT
 
 
 def exit_code(results: Sequence[Result]) -> int:
-    """1 when a job failed, 3 when one did not run, else 0."""
+    """1 when a job failed, 3 when one did not run or was not measured, else 0."""
     states = {one.state for one in results}
     return 1 if FAILED in states else MissingError.exit_code if states - {PASSED} else 0
 
@@ -45,10 +45,12 @@ def exit_code(results: Sequence[Result]) -> int:
 def total(results: Sequence[Result]) -> str:
     """Count of the jobs that passed, and of those that did not."""
     failed = sum(one.state == FAILED for one in results)
-    missing = sum(one.state not in (PASSED, FAILED) for one in results)
-    passed = len(results) - failed - missing
+    unmeasured = sum(one.state == NOT_MEASURED for one in results)
+    missing = sum(one.state not in (PASSED, FAILED, NOT_MEASURED) for one in results)
+    passed = len(results) - failed - unmeasured - missing
     told = [f"{passed} of {counted(len(results), 'job')} passed"]
     told += [f"{failed} failed"] if failed else []
+    told += [f"{unmeasured} not measured"] if unmeasured else []
     told += [f"{missing} did not run"] if missing else []
     return ", ".join(told)
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import wasmtime
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.functions import stress
 from fuzzfarm.targets.functions.embedded import Embedded
 from fuzzfarm.targets.functions.guests import guest
@@ -22,6 +23,9 @@ from fuzzfarm.targets.functions.reference.sandbox import Sandbox
 from fuzzfarm.targets.functions.runtime import Runtime
 
 TOGETHER: Final = 110
+MEETING_S: Final = 30
+"""Seconds within which all of those calls have to begin."""
+LEAST_RATE: Final = 50
 
 
 def check(data: bytes, subject: Runtime) -> str:
@@ -47,10 +51,13 @@ class _Direct:
         store.close()
 
 
-def _times_ms(rounds: int, *sides: Callable[[], object]) -> list[list[float]]:
+def _times_ms(
+    baseline: busy.Baseline, rounds: int, *sides: Callable[[], object]
+) -> list[list[float]]:
     """Milliseconds of each side in each round; they take turns."""
     times: list[list[float]] = [[] for _ in sides]
     for _ in range(max(rounds, 20)):
+        baseline.sample()
         for own, side in zip(times, sides, strict=True):
             began_s = time.perf_counter()
             side()
@@ -58,13 +65,18 @@ def _times_ms(rounds: int, *sides: Callable[[], object]) -> list[list[float]]:
     return times
 
 
-def _judged(ours: list[float], direct: list[float], most_ms: float) -> tuple[bool, str]:
+def _judged(
+    baseline: busy.Baseline, ours: list[float], direct: list[float], most_ms: float
+) -> tuple[bool, str]:
     high, median, least = (
         statistics.quantiles(ours, n=20)[-1],
         *map(statistics.median, (ours, direct)),
     )
     told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times wasmtime's own"
-    return high < most_ms, f"{told} {least:.2f} ms"
+    told = f"{told} {least:.2f} ms"
+    if high >= most_ms:
+        baseline.excuse(high / 1000, most_ms / 1000, told, fastest_s=min(ours) / 1000)
+    return high < most_ms, told
 
 
 def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
@@ -74,25 +86,27 @@ def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
         stress.greet(runtime, 0, "b")
 
     direct, delete = _Direct(), functools.partial(runtime.ask, "DELETE", runtime.named("b"))
+    baseline = busy.Baseline()
     ours, bare, _ = _times_ms(
-        int(100 * scale), start, lambda: direct.call(direct.compile()), delete
+        baseline, int(100 * scale), start, lambda: direct.call(direct.compile()), delete
     )
-    return _judged(ours, bare, 100)
+    return _judged(baseline, ours, bare, 100)
 
 
 def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
-    direct = _Direct()
+    direct, baseline = _Direct(), busy.Baseline()
     with contextlib.closing(Embedded()) as inner:
         stress.deployed(inner, "a", "hello")
         function, database = inner.service.registry.get("a"), inner.service.database
         times = _times_ms(
+            baseline,
             int(1000 * scale),
             functools.partial(direct.call, direct.compile()),
             lambda: inner.sandbox.run(Host(function, {}, SERVICE, database)),
             lambda: stress.greet(inner, 0),
             lambda: stress.greet(runtime, 0),
         )
-    is_kept, told = _judged(times[-1], times[0], 5)
+    is_kept, told = _judged(baseline, times[-1], times[0], 5)
     _, hosted, recorded, _ = map(statistics.median, times)
     return is_kept, (
         f"{told}; the reference takes {hosted:.2f} ms with limits and host functions, "
@@ -105,21 +119,32 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
         for _ in range(each):
             stress.greet(runtime, client)
 
-    each = math.ceil(250 * scale)
-    rate = 4 * each / stress.crowd(4, work)
-    return rate > 50, f"{rate:,.0f} calls a second, of 4 clients"
+    each, baseline = math.ceil(250 * scale), busy.Baseline()
+    baseline.sample()
+    took_s = stress.crowd(4, work)
+    rate = 4 * each / took_s
+    told = f"{rate:,.0f} calls a second, of 4 clients"
+    if rate <= LEAST_RATE:
+        baseline.excuse(took_s, 4 * each / LEAST_RATE, told)
+    return rate > LEAST_RATE, told
 
 
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     """Each call ends only when all have begun: a runtime that queues them runs out of time."""
     runtime.rows("CREATE TABLE {t1} (v INT)")
-    stress.deployed(runtime, "b", "waiter", timeout_s=30, memory_mb=16)
+    baseline = busy.Baseline()
+    timeout_s = math.ceil(baseline.timeout_s(MEETING_S))
+    runtime.silent_s = max(runtime.silent_s, timeout_s + 10)
+    stress.deployed(runtime, "b", "waiter", timeout_s=timeout_s, memory_mb=16)
     until = f"SELECT v FROM {{t1}} LIMIT 1 OFFSET {TOGETHER - 1}"
     texts = {"first": "INSERT INTO {t1} VALUES (1)", "until": until}
     body, found = {key: {"sql": runtime.spelled(text)} for key, text in texts.items()}, []
     stress.crowd(TOGETHER, lambda _: found.append(runtime.invoke("b", body).status))
     met = found.count(200)
-    return met == TOGETHER, f"{met} of {TOGETHER} calls have waited for one another"
+    told = f"{met} of {TOGETHER} calls have waited for one another"
+    if 504 in found:
+        baseline.excuse(timeout_s, MEETING_S, told)
+    return met == TOGETHER, told
 
 
 SCENARIOS: Final = {

@@ -51,6 +51,8 @@ class Runtime(Running, abc.ABC):
     """Time of its clock in seconds since 1970, if `elapse` can move that."""
     patience_s = 20.0
     """Seconds that a triggered call may take to get its record."""
+    silent_s = 40
+    """Seconds without a response after which a runtime that is reached by HTTP hangs."""
 
     def __init__(self, key: str) -> None:
         self.key = key

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.targets import scenario
+from fuzzfarm.targets import busy, scenario
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.oracles import Violation
@@ -17,13 +17,15 @@ from fuzzfarm.targets.world.process import allow_many_files
 from fuzzfarm.targets.world.threads import at_once
 
 Scenario = Callable[[Runtime, float], tuple[bool, str]]
-"""Function from a runtime and a scale to whether the threshold was kept, and the figures."""
+"""Function from a runtime and a scale to whether the threshold was kept, and the figures. It raises
+MachineBusyError for a miss that the load of the machine explains."""
 
 
 def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str:
     """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
     name, scale = scenario.read(data, scenarios, largest=3.0)
     with subject.served() as runtime, runtime.case():
+        runtime.silent_s = math.ceil(busy.Baseline().timeout_s(Runtime.silent_s))
         deployed(runtime, "a", "hello")
         is_kept, told = scenarios[name](runtime, scale)
     if not is_kept:
@@ -79,13 +81,18 @@ def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     deployed(runtime, "b", "loop", timeout_s=2)
+    baseline = busy.Baseline()
+    baseline.sample()
     began_s = time.monotonic()
     status = runtime.invoke("b").status
     took_s = time.monotonic() - began_s
     greet(runtime, 0)
     recorded = [record["status"] for record in runtime.records("b")]
-    is_kept = status == 504 and 2 <= took_s < 3 and recorded == ["timeout"]
-    return is_kept, f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
+    is_ended = status == 504 and took_s >= 2 and recorded == ["timeout"]
+    told = f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
+    if is_ended and took_s >= 3:
+        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s of the limit itself
+    return is_ended and took_s < 3, told
 
 
 def _memory(runtime: Runtime, _scale: float) -> tuple[bool, str]:

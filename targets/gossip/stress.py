@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
-from fuzzfarm.targets import scenario
+from fuzzfarm.targets import busy, scenario
 from fuzzfarm.targets.gossip.subjects import Implementation
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.apart import real_world
-from fuzzfarm.targets.world.hosts import Host, World
+from fuzzfarm.targets.world.hosts import STEP_S, Host, World
 from fuzzfarm.targets.world.real import RealWorld
 
 MARKS: Final = (0.5, 0.9)
@@ -75,11 +75,26 @@ class Cluster:
                     passed_s[mark] = self.world.loop.time() - began_s
             return now >= 1
 
-        took_s = self.world.waits(holds, limit_s)
+        if isinstance(self.world, RealWorld):
+            took_s = self._waits_in_real_time(what, holds, limit_s)
+        else:
+            took_s = self.world.waits(holds, limit_s)
         if took_s is None:
             raise Violation(f"gossip: {what} takes too long", f"more than {limit_s:g} s")
         marks = ", ".join(f"{mark:.0%} {at_s:.1f} s" for mark, at_s in passed_s.items())
         return f"after {took_s:.1f} s ({marks})"
+
+    def _waits_in_real_time(
+        self, what: str, holds: Callable[[], bool], limit_s: float
+    ) -> float | None:
+        """Return the seconds until something holds, or None if the load does not explain them."""
+        began_s, deadline = self.world.loop.time(), busy.Deadline(limit_s, f"{what} went on")
+        while not holds():
+            if deadline.is_over(self.world.loop.time() - began_s):
+                return None
+            self.world.run(STEP_S)
+        deadline.require_measured()
+        return self.world.loop.time() - began_s
 
 
 def _chain(cluster: Cluster, scale: float) -> str:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from typing import Final
 
-from fuzzfarm.targets import scenario
+from fuzzfarm.targets import busy, remarks, scenario
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.mysql.reference.packets import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.reference.statements import write_execute
@@ -42,7 +43,7 @@ def check(data: bytes, rig: Rig) -> str:
                 rig.tables.is_changed = True
                 return rig.run(SCENARIOS[name](rig, scale))
         except Undecided as nothing:
-            nothing.remark()
+            remarks.remark(str(nothing))  # the second attempt gives the verdict
     raise MissingError("MariaDB was killed or frozen twice within one scenario: see who does that")
 
 
@@ -69,13 +70,23 @@ async def _split(rig: Rig, _scale: float) -> str:
         return NO_SPLIT
     client, other, table = await rig.connect(), await rig.connect(), rig.tables.proxied
     _require(not await _is_primary(rig, client), "a first read goes to the primary")
+    began_s = time.monotonic()
+
+    async def require_sticky(slept_s: float, otherwise: str) -> None:
+        sticks = await _is_primary(rig, client)
+        took_s = time.monotonic() - began_s
+        if not sticks and rig.stand.now_s is None and took_s >= window_s:
+            figures = f"a read came {took_s:.2f} s after the write (window {window_s:g} s)"
+            busy.Baseline().excuse(took_s - slept_s, window_s - slept_s, figures)
+        _require(sticks, otherwise)
+
     await client.rows(f"INSERT INTO {table} VALUES (4, @@server_id)")
-    _require(await _is_primary(rig, client), "a read right after a write goes to a replica")
+    await require_sticky(0.0, "a read right after a write goes to a replica")
     written = await rig.tables.primary.rows(f"SELECT v FROM {table} WHERE id = 4")
     _require(written == ((rig.tables.ids[0],),), "a write is not on the primary", written)
     _require(not await _is_primary(rig, other), "a write makes other clients stick")
     await rig.wait(window_s * 0.5)
-    _require(await _is_primary(rig, client), "the sticky window ends early")
+    await require_sticky(window_s * 0.5, "the sticky window ends early")
     await rig.wait(window_s * 0.6)
     _require(not await _is_primary(rig, client), "the sticky window does not end")
     return (

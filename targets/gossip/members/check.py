@@ -36,6 +36,9 @@ def check(data: bytes, system: System) -> str:
         clusters = play(steps, system, folder, max(1, round(count * scale)))
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+    for cluster in clusters:
+        if cluster.unmeasured is not None:
+            raise cluster.unmeasured
     agreed = [cluster for cluster in clusters if cluster.failure is None]
     events = sum(len(cluster.told) for cluster in agreed)
     longest_s = max(took_s for cluster in agreed for took_s in cluster.agreed_s)

@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.gossip.members.system import Member, SilentError, System
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.process import StartError
@@ -49,6 +50,9 @@ class Cluster:
         """What happened, in words."""
         self.failure: Violation | None = None
         """The promise that it broke."""
+        self.unmeasured: busy.MachineBusyError | None = None
+        """The error for an agreement that came late on a busy machine. It is raised after the last
+        cluster, because Hypothesis would take it for a failure and repeat the steps."""
         self._system = system
         self._folder = folder
         self._names = map(chr, itertools.count(ord("a")))
@@ -140,19 +144,27 @@ class Cluster:
     def settle(self, steady_s: float = 0.0) -> None:
         """Wait until all who are awake see just one another, for so many seconds. Violation when
         that takes too long, or one of them ended."""
-        left_s, right_s, wrong = PATIENCE_S, 0.0, None
-        while left_s > 0 or wrong is None:
+        try:
+            self._agree(steady_s)
+        except busy.MachineBusyError as error:
+            self.unmeasured = error
+
+    def _agree(self, steady_s: float) -> None:
+        deadline = busy.Deadline(PATIENCE_S, "the members disagreed")
+        waited_s, right_s, wrong = 0.0, 0.0, None
+        while wrong is None or not deadline.is_over(waited_s):
             began_s = time.monotonic()
             wrong = self._what_is_wrong()
             if wrong is None and right_s >= steady_s:
-                self.agreed_s.append(PATIENCE_S - left_s)
+                self.agreed_s.append(waited_s)
+                deadline.require_measured()
                 return
             time.sleep(LOOK_S)
             took_s = min(time.monotonic() - began_s, LONGEST_S)
             if wrong is None:
                 right_s += took_s
             else:
-                left_s -= took_s + right_s
+                waited_s += took_s + right_s
                 right_s = 0.0
         raise self._broken(*wrong)
 

@@ -50,7 +50,12 @@ def begin(tmp_path):
 @pytest.fixture
 def soon(monkeypatch):
     """Has what is wrong for good told soon."""
-    return lambda: monkeypatch.setattr(module, "PATIENCE_S", 1.0)
+
+    def shorten() -> None:
+        monkeypatch.setattr(module, "PATIENCE_S", 1.0)
+        monkeypatch.setattr(module.busy, "probe", lambda _: module.busy.Load())
+
+    return shorten
 
 
 def test_who_says_goodbye_is_gone_and_may_come_back(begin) -> None:

@@ -6,6 +6,7 @@ import contextlib
 import time
 from typing import Final
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.storm import KEY_BYTES, TOGETHER
@@ -34,9 +35,15 @@ def ends(server: Speakers, scale: float) -> str:
         if isinstance(server, Shared):
             # Half of it is for the pipeline, which holds all commands at once.
             server.require_room("scenario ends", 2 * KEY_BYTES * count, "lower --scale")
+            server.last_input = b"ends %g" % scale
             stack.enter_context(cleaning(lambda: _delete(server, list(lives))))
         off_ms = _watch(stack.enter_context(contextlib.closing(server.connect())), lives)
     return f"{count:,} keys, gone at most {off_ms:.0f} ms off"
+
+
+def expiry_deadline() -> busy.Deadline:
+    """Return the deadline for a key that has expired. Removing it takes a timer and little work."""
+    return busy.Deadline(LATE_MS / 1000, "a key outlived its end", idle_s=0.9 * LATE_MS / 1000)
 
 
 def _delete(server: Shared, keys: list[bytes]) -> None:
@@ -52,6 +59,7 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
         talk.read()
     set_s = time.monotonic()
     left, errors, looked_s = list(lives), [], before_s
+    deadline = expiry_deadline()
     while left:
         asked_s = time.monotonic()
         talk.send(b"".join(encode((b"EXISTS", key)) for key in left))
@@ -60,7 +68,7 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
         for key, is_there in zip(left, there, strict=True):
             life_ms = lives[key]
             # It was set between two moments, and is gone since the last look or later.
-            if is_there and (asked_s - set_s) * 1000 > life_ms + LATE_MS:
+            if is_there and deadline.is_over(asked_s - set_s - life_ms / 1000):
                 raise Violation("stress: ends: a key outlives its end", f"{life_ms} ms")
             if not is_there:
                 early_ms = life_ms - (now_s - before_s) * 1000
@@ -69,4 +77,5 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
                     raise Violation("stress: ends: a key is gone before its end", f"{life_ms} ms")
         left = [key for key, is_there in zip(left, there, strict=True) if is_there]
         looked_s = asked_s
+    deadline.require_measured()
     return max(errors)

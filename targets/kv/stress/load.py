@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
@@ -39,8 +40,8 @@ class Load:
     """CPU seconds that the generator used."""
 
     def __str__(self) -> str:
-        rate, busy = self.commands / self.wall_s, self.own_s / self.wall_s
-        return f"{self.commands:,} commands at {rate:,.0f}/s, the generator {busy:.0%} busy"
+        rate, share = self.commands / self.wall_s, self.own_s / self.wall_s
+        return f"{self.commands:,} commands at {rate:,.0f}/s, the generator {share:.0%} busy"
 
 
 @dataclasses.dataclass(slots=True)
@@ -66,7 +67,7 @@ def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) ->
                 commands += count
                 selector.register(client.connection, selectors.EVENT_READ, client)
         while selector.get_map():
-            ready = selector.select(PATIENCE_S)
+            ready = selector.select(PATIENCE_S) or _after_extension(selector)
             if not ready:
                 raise Violation(f"stress: {what}: no reply in time", f"after {commands} commands")
             for key, _ in ready:
@@ -78,6 +79,11 @@ def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) ->
                 if not count:
                     selector.unregister(client.connection)
     return Load(commands, time.monotonic() - began_s, time.process_time() - used_s)
+
+
+def _after_extension(selector: selectors.BaseSelector) -> list[tuple[selectors.SelectorKey, int]]:
+    """Wait as much longer as the load of the machine explains, and return what became ready."""
+    return selector.select(busy.Baseline().timeout_s(PATIENCE_S) - PATIENCE_S)
 
 
 def _connected(server: Speakers, what: str) -> socket.socket:

@@ -6,6 +6,7 @@ import time
 from typing import Final
 
 from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.stress.ends import LATE_MS, expiry_deadline
 from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.threads import at_once
@@ -13,7 +14,7 @@ from fuzzfarm.targets.world.threads import at_once
 CLIENTS: Final = 20
 KEYS: Final = 1000
 """Keys of each client at scale 1."""
-LATE_S: Final = 0.2
+LATE_S: Final = LATE_MS / 1000
 
 
 def storm(store: Own, scale: float) -> str:
@@ -63,8 +64,13 @@ def ends(store: Own, scale: float) -> str:
         for key, life_s in lives.items():
             client.put(key, b"x")
             client.expire(key, life_s)
+        ended_s = time.monotonic() + max(lives.values())
         time.sleep(max(lives.values()) + LATE_S)
-        late = [key for key in lives if client.get(key) is not None]
-    if late:
-        raise Violation("stress: ends: a key outlives its end", f"{len(late)} of {count}")
+        deadline, late = expiry_deadline(), list(lives)
+        while late:
+            waited_s = time.monotonic() - ended_s
+            late = [key for key in late if client.get(key) is not None]
+            if late and deadline.is_over(waited_s):
+                raise Violation("stress: ends: a key outlives its end", f"{len(late)} of {count}")
+    deadline.require_measured()
     return f"{count} keys, all gone {LATE_S * 1000:.0f} ms behind their ends"

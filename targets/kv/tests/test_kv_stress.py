@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets import busy, faults
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kv import subjects
 from fuzzfarm.targets.kv.stress.scenarios import SCENARIOS, check
@@ -32,7 +32,8 @@ def test_servers_stand_it(make) -> None:
         ("limit-ignored-when-growing", "memory"),
     ],
 )
-def test_a_planted_fault_is_noticed(name: str, scenario: str) -> None:
+def test_a_planted_fault_is_noticed(monkeypatch, name: str, scenario: str) -> None:
+    monkeypatch.setattr(busy, "probe", lambda _: busy.Load(4.0, 0.02))  # even on a busy machine
     with faults.planted(name):
         pair = subjects.reference()
         with pytest.raises(Violation, match=f"stress: {scenario}"):

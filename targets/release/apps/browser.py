@@ -13,6 +13,7 @@ from http.cookiejar import CookieJar, DefaultCookiePolicy
 from typing import IO, Any, Final
 from urllib.parse import quote, urlencode, urljoin, urlsplit
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.release.apps.html import Document
 
 HOST: Final = "127.0.0.1"
@@ -91,6 +92,7 @@ class Browser:
         """`limit_s`: wall seconds that an answer may take."""
         self._port = port
         self._limit_s = limit_s
+        self.baseline = busy.Baseline()
         # Browsers send secure cookies to this machine without TLS, too.
         jar = CookieJar(DefaultCookiePolicy(secure_protocols=("http", "https")))
         self._opener = urllib.request.build_opener(
@@ -151,10 +153,11 @@ class Browser:
         return parts._replace(netloc=f"{HOST}:{self._port}", fragment="").geturl()
 
     def _once(self, request: urllib.request.Request) -> Answer:
-        end_s = time.monotonic() + self._limit_s
+        timeout_s = self.baseline.timeout_s(self._limit_s)
+        end_s = time.monotonic() + timeout_s
         try:
             try:
-                response: Any = self._opener.open(request, timeout=self._limit_s)
+                response: Any = self._opener.open(request, timeout=timeout_s)
             except urllib.error.HTTPError as error:  # an answer like others, but for its status
                 response = error
             with response:
@@ -169,7 +172,10 @@ class Browser:
         except (OSError, HTTPException, ValueError) as error:
             reason = error.reason if isinstance(error, urllib.error.URLError) else error
             if isinstance(reason, TimeoutError):
-                raise NoAnswerError(f"no whole answer within {self._limit_s:g} s") from None
+                late = f"no whole answer within {self._limit_s:g} s"
+                if time.monotonic() >= end_s:  # otherwise it is too large
+                    self.baseline.excuse(timeout_s, self._limit_s, late)
+                raise NoAnswerError(late) from None
             said = str(reason) or type(reason).__name__
             raise NoAnswerError(f"no answer: {said}") from None
 

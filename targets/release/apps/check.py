@@ -65,6 +65,7 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
     found = [Defect("log of its start", line) for line in _complaints(running, of)]
     times_s = []
     for number, page in enumerate(pages(of), 1):
+        browser.baseline.sample()  # here, so that the probe is no part of the page's time
         began_s = time.monotonic()
         answer, defects = _visit(browser, page)
         times_s.append(time.monotonic() - began_s)

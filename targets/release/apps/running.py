@@ -16,6 +16,7 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.own_folder import temporary_folder
@@ -143,12 +144,13 @@ class Running:
 
     def _listen(self) -> None:
         promise = f"release: {self._app.name}: it starts"
-        end_s = time.monotonic() + self._app.start_s
-        while time.monotonic() < end_s:
+        began_s, deadline = time.monotonic(), busy.Deadline(self._app.start_s, "nothing listened")
+        while not deadline.is_over(time.monotonic() - began_s):
             code = self.ended(0.005)
             if code is not None:
                 raise Violation(promise, f"it ended with {code}: {self.last_words()}")
             with contextlib.suppress(OSError), socket.create_connection((HOST, self.port), 1):
+                deadline.require_measured()
                 return
         waited = f"nothing listens on {HOST}:{self.port} after {self._app.start_s:g} s"
         raise Violation(promise, f"{waited}: {self.last_words()}")

@@ -9,6 +9,7 @@ import signal
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, pause
+from fuzzfarm.targets import busy
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.apps.check import check
@@ -149,7 +150,10 @@ def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Pa
         ("start", "it starts: it ended with 1: no database"),
     ],
 )
-def test_a_planted_fault_is_told_in_a_line(here: pathlib.Path, fault: str, told: str) -> None:
+def test_a_planted_fault_is_told_in_a_line(
+    here: pathlib.Path, monkeypatch: pytest.MonkeyPatch, fault: str, told: str
+) -> None:
+    monkeypatch.setattr(busy, "probe", lambda _: busy.Load())  # no load excuses a silent page
     write(here, fault, page_s=0.5 if fault == "silent" else 30.0)
     with pytest.raises(Violation, match=f"^release: shop: {told}") as caught:
         check(b"shop 1", project())

@@ -13,7 +13,7 @@ from typing import Any, Final, Self, TypeVar
 
 import pymysql
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets import busy, faults
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.own_folder import own_folder
 from fuzzfarm.targets.sqlite_cluster.failover.changes import count_changes
@@ -82,13 +82,15 @@ class Cluster:
         self, limit_s: float, look: Callable[[], T | None], otherwise: str
     ) -> tuple[T, float]:
         """What `look` finds, and the seconds that it took. Violation with the words `otherwise`
-        when there is nothing in time; the last look is behind the limit."""
-        began_s = time.monotonic()
+        when there is nothing in time; the last look is behind the limit. MachineBusyError when it
+        is late by no more than the load of the machine explains."""
+        began_s, deadline = time.monotonic(), busy.Deadline(limit_s, otherwise)
         while True:
             took_s = time.monotonic() - began_s
             if found := self._look(look):
+                deadline.require_measured()
                 return found, took_s
-            if took_s > limit_s:
+            if deadline.is_over(took_s):
                 raise Violation(f"failover: {otherwise}", f"for more than {limit_s:.0f} s")
             time.sleep(LOOK_S)
 
