@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import zlib
 from typing import Final
 
 from fuzzfarm.targets import landmarks
+from fuzzfarm.targets.errors import ServerGoneError
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.wasm.load import verdict
@@ -41,8 +43,10 @@ def check(data: bytes, runtime: Runtime) -> None:
             runtime.deploy("b", _padded(data, LARGEST_BYTES + 1)).expect(413, "deploy: above 10 MB")
             runtime.deploy("b", _padded(data, LARGEST_BYTES)).expect(201, "deploy: exactly 10 MB")
     finally:
-        for name in "ab":
-            runtime.ask("DELETE", runtime.named(name))
+        # This error would hide the crash of a module that killed the runtime.
+        with contextlib.suppress(ServerGoneError):
+            for name in "ab":
+                runtime.ask("DELETE", runtime.named(name))
 
 
 def _padded(wasm: bytes, size: int) -> bytes:

@@ -11,17 +11,13 @@ import select
 import sys
 import tempfile
 from collections.abc import Iterator
-from typing import Final
 
-from fuzzfarm.targets import attached, faults
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets import attached, faults, liveness
+from fuzzfarm.targets.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.world.process import ServerProcess, listens, python_variables
-
-SILENT_S: Final = 40
-"""Seconds without a response after which a runtime hangs."""
 
 
 class Remote(Runtime):
@@ -32,17 +28,25 @@ class Remote(Runtime):
         self._address = address
         self._pid = pid
         self._idle: list[http.client.HTTPConnection] = []
+        self._is_up = False
+        """Whether the last attempt to connect succeeded. Only then is a restart waited for."""
+        self._last: bytes | None = None
+        """The last request that was answered, or the first one since then that was not."""
+        self._is_answered = True
 
     def send(
         self, method: str, path: str, headers: dict[str, str], body: bytes
     ) -> tuple[int, bytes]:
-        """Status and body. Violation when none come; FarmError when nobody listens."""
+        """Status and body. Violation when none come; ServerGoneError when nobody listens."""
         connection = self._connection()
+        if self._is_answered:
+            self._last = b"%b %b %b" % (method.encode(), path.encode(), body)
+        self._is_answered = False
         try:
             with contextlib.suppress(BrokenPipeError):  # it may refuse a body without reading it
                 connection.request(method, path, body, headers)
             # Second by second: the time in which this worker is paused counts as one.
-            if not any(_is_readable(connection, 1000) for _ in range(SILENT_S)):
+            if not any(_is_readable(connection, 1000) for _ in range(self.silent_s)):
                 raise TimeoutError
             response = connection.getresponse()
             found = response.status, response.read()
@@ -50,6 +54,7 @@ class Remote(Runtime):
             connection.close()
             what = "hangs" if isinstance(error, TimeoutError) else "ends a connection unanswered"
             raise Violation(f"functions: the runtime {what}", f"{method} {path}") from None
+        self._is_answered = True
         self._idle.append(connection)
         return found
 
@@ -75,11 +80,16 @@ class Remote(Runtime):
             while (found := self._idle.pop()).sock is None or _is_readable(found, 0):
                 found.close()
             return found
-        found = http.client.HTTPConnection(self._address, timeout=10 * SILENT_S)
+        found = http.client.HTTPConnection(self._address, timeout=10 * self.silent_s)
         try:
-            found.connect()
+            if self._is_up:
+                liveness.patiently(found.connect, ConnectionError)
+            else:
+                found.connect()
         except OSError as error:
-            raise FarmError(f"no runtime answers at {self._address}: {error}; start it") from None
+            self._is_up = False
+            raise liveness.gone(f"the runtime at {self._address}", error, self._last) from None
+        self._is_up = True
         return found
 
 
@@ -99,7 +109,16 @@ def at_address(address: str) -> Remote:
     if not key:
         raise FarmError(f"the runtime at {address} needs tokens: put its key in {where}")
     with contextlib.closing(Remote(address, key)) as runtime:
-        status = runtime.ask("GET", runtime.named("a")).status
+        try:
+            status = runtime.ask("GET", runtime.named("a")).status
+        except ServerGoneError as error:
+            cause = error.__context__
+            raise FarmError(f"no runtime answers at {address}: {cause}; start it") from None
+        except Violation:
+            raise FarmError(
+                f"the runtime at {address} accepts a connection and sends no HTTP response: "
+                "check the port, and turn TLS off"
+            ) from None
     if status in (401, 403):
         raise FarmError(f"the runtime at {address} refuses the farm's token: its key is in {where}")
     return runtime

@@ -66,6 +66,8 @@ def check(data: bytes, pair: Pair) -> None:
     known: Mapping[str, Command] = {}
     with watched(pair.judge, pair.subject):  # they are asked for what is known of them
         known = repertoire.current().commands
+    if not known:  # the execution was counted as untested
+        return
     steps = [step for step in sendable(dialog.parse(data), known) if not _is_too_new(step)]
     said = [step for step in steps if isinstance(step, Said)]
     short = len(said) <= ALONE
@@ -77,7 +79,7 @@ def check(data: bytes, pair: Pair) -> None:
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
         try:
             with tidy, watched(pair.judge, subject):
-                _compare(steps, pair, subject, short=short and subject is pair.networked)
+                _compare(data, steps, pair, subject, short=short and subject is pair.networked)
         finally:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
 
@@ -106,11 +108,13 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
     return [pair.networked if short and not zlib.crc32(data) % RARELY else pair.subject]
 
 
-def _compare(steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool) -> None:
+def _compare(
+    data: bytes, steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool
+) -> None:
     prefix = b""
     if isinstance(subject, Shared):
         steps, load_bytes = confine(steps, pair.judge)
-        subject.admit(load_bytes)
+        subject.admit(load_bytes, data)
         prefix = subject.prefix
     match = Match(steps, pair, subject, short, prefix)
     confirmed = repertoire.current().confirmed
@@ -365,7 +369,7 @@ class Match:
         self.subject.hang_up(1)
         try:
             talk = self.subject.talk(1)
-            talk.send(encode((b"PING",)))
+            talk.send(encode((b"DEL", self.prefix) if self.prefix else (b"PING",)))
             talk.read()
         except (Closed, Hung) as error:
             self.subject.hang_up(1)

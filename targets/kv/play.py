@@ -1,6 +1,6 @@
 """Plays a dialog to a server: every command with what shows at once that something went wrong.
 
-Behind each command goes a PING with a text of its own, so that a missing reply, or one too many,
+After each command goes a marker (see `markers`), so that a missing reply, or one too many,
 is seen there and not ten commands later. Behind a write the keys that it names are looked at: most
 bugs answer well, and leave a wrong key behind.
 """
@@ -13,10 +13,11 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Final, Protocol
 
-from fuzzfarm.targets.kv import dialog
+from fuzzfarm.targets.kv import dialog, markers
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
 from fuzzfarm.targets.kv.sendable import may_wait
-from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, encode
+from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Reply, encode
 from fuzzfarm.targets.kv.values import NAMES
 
 MOST_LOOKED_AT: Final = 3
@@ -114,6 +115,7 @@ class Player:
         prefix: bytes = b"",
     ) -> None:
         self._server = server
+        self._marker = server.marker() if isinstance(server, Shared) else markers.USUAL
         self._writes = writes
         self._blocks = blocks
         self._now_s = now_s
@@ -174,7 +176,7 @@ class Player:
             self._transacts.add(step.speaker)
         else:
             mark = b"#%d" % number
-            data.append(encode((b"PING", mark)))
+            data.append(self._marker.request(mark))
             if (name in self._writes or name in _ENDS) and not dialog.life_ms(words):
                 for key in dict.fromkeys(keys[:MOST_LOOKED_AT]):
                     named = self._prefix + key
@@ -200,7 +202,7 @@ class Player:
                 self._hear(speaker, unread)
             if unread:
                 # A reply to another client says that the server has read the command by now.
-                self._server.ask(b"PING")
+                self._server.ask(self._marker.command)
 
     def _attempt(self, speaker: int, data: bytes) -> None:
         with contextlib.suppress(Closed):  # it is told where the first reply is missing
@@ -220,7 +222,7 @@ class Player:
             heard.reply = talk.read()
             got = True
             if sent.mark:
-                _to_the_mark(talk, sent.mark, heard)
+                _to_the_mark(talk, self._marker, sent.mark, heard)
             heard.looks = [talk.read() for _ in range(sent.looks)]
             heard.resp3 = talk.resp3
             self._hung = 0
@@ -251,12 +253,12 @@ class Player:
                 unread.pop().heard.given_up = True
 
 
-def _to_the_mark(talk: Connection, mark: bytes, heard: Heard) -> None:
-    """Read to the reply of the PING behind the command."""
-    if heard.reply == mark and not isinstance(heard.reply, Refusal):
+def _to_the_mark(talk: Connection, marker: markers.Marker, mark: bytes, heard: Heard) -> None:
+    """Read up to the reply to the marker after the command."""
+    if marker.is_reply(heard.reply, mark):
         heard.reply, heard.trouble = None, "no reply"
         return
     for _ in range(MOST_REPLIES):
-        if talk.read() == mark:
+        if marker.is_reply(talk.read(), mark):
             return
         heard.trouble = "more than one reply"

@@ -47,6 +47,7 @@ DYING_S: Final = 10.0
 """Wall seconds that a server has to die once it takes no more connections."""
 LATE: Final = "dialogs given up: a server was late"
 """Remark in place of a verdict: the machine may have stood still, or was busy."""
+SLOW: Final = "a server did not reply within 5 s: see whether it hangs or the machine is overloaded"
 FORKED: Final = (7, 2, 4)
 """The last release of Redis that Valkey has in common with it."""
 
@@ -119,7 +120,7 @@ class Private(Speakers):
             try:
                 what, said = self.examine()
                 if not what and isinstance(error, Hung):
-                    raise Undecided(LATE) from None
+                    raise Undecided(LATE, SLOW) from None
             except Undecided as nothing:
                 nothing.remark()
                 self.stop()  # the next one is empty
@@ -185,7 +186,7 @@ def watched(*servers: Server) -> Iterator[None]:
                 if what:
                     raise Violation(f"kv: the server {what}", said) from None
             if isinstance(error, Hung):
-                raise Undecided(LATE) from None
+                raise Undecided(LATE, SLOW) from None
             raise
     except Undecided as nothing:
         nothing.remark()

@@ -8,26 +8,30 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final
+from typing import Final, TypeVar
 
-from fuzzfarm.targets import attached
+from fuzzfarm.targets import attached, liveness
 from fuzzfarm.targets.attached import TABLE, Attached
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kv import headroom
+from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.kv import headroom, markers
 from fuzzfarm.targets.kv.headroom import Headroom, optional
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
-from fuzzfarm.targets.remarks import remark
+from fuzzfarm.targets.remarks import remark, told
 from fuzzfarm.targets.world.stuck import Undecided
 
+T = TypeVar("T")
 SCAN_COUNT: Final = 1000
 """Keys that the server examines for one SCAN, which takes it about a millisecond."""
 MAX_IDLE_SCANS: Final = 1000
 """Calls of SCAN without a leftover after which the search ends, so that a worker starts soon."""
 NO_ROOM: Final = "inputs not sent because the server is close to its memory limit"
 UNKNOWN_ROOM: Final = "inputs sent although the server does not report its memory limit"
+NO_ECHO: Final = "server whose PING ignores its text (a plain PING was the marker)"
+FULL: Final = "the server was close to its memory limit: raise maxmemory or use another server"
+REJECTS: Final = "the server rejected DEL on the farm's keys: check the user's login and ACL"
 _INFO: Final = (b"INFO", b"memory")
 
 CONDITIONS: Final = frozenset(
@@ -44,7 +48,8 @@ def heed(reply: Reply) -> None:
     """Undecided when a reply of the user's server tells of its condition."""
     if isinstance(reply, Refusal) and reply.kind in CONDITIONS:
         said = reply.decode("utf-8", "replace").partition(".")[0]
-        raise Undecided(f"dialogs given up, as the server says {said!r}")
+        reason = f"the server replied with {reply.kind}: see its log, and make it accept writes"
+        raise Undecided(f"dialogs given up, as the server says {said!r}", reason)
 
 
 class _Heeding(Talk):
@@ -80,6 +85,9 @@ class Shared(Speakers):
         self._entry = attached.at(address, "kv") or Attached(address, "kv", address)
         self._unreported: Headroom | None = None
         """Headroom of a server that does not report it. Any other is asked before each input."""
+        self.last_input: bytes | None = None
+        """The input that a check sent last, for the message if the server dies."""
+        self._is_gone = False
         try:
             self._must_agree(self.ask(b"DEL", self.prefix))
             self._delete_leftovers()
@@ -90,6 +98,12 @@ class Shared(Speakers):
             self._must_fit(self._headroom(), "even a small input", 0)
             self._must_agree(self.ask(b"SET", self.prefix, b""))
             self._must_agree(self.ask(b"DEL", self.prefix))
+            self._marker = markers.of_server(self._ask_apart)
+        except Malformed as error:
+            raise FarmError(
+                f"the server at {address} does not speak the Redis protocol: it replies {error}; "
+                "check the port, and turn TLS off"
+            ) from None
         except Undecided as error:
             raise FarmError(f"{address}: {error}; mend that first") from None
         except (Closed, Hung) as error:
@@ -126,31 +140,51 @@ class Shared(Speakers):
             raise
         return talk
 
-    def admit(self, load_bytes: int = 0) -> None:
-        """Raise Undecided unless the server has memory for an input of this load right now."""
-        room = self._headroom()
+    def marker(self, *, must_echo: bool = False) -> markers.Marker:
+        """Return the marker of this server. Raise MissingError if it has no suitable one."""
+        if self._marker is None or (must_echo and not self._marker.echoes):
+            lacks = "PING" if self._marker is None else "a PING that returns its text"
+            raise MissingError(
+                f"the server at {self.name} has neither {lacks} nor ECHO, which this check needs "
+                "to match replies with commands; add one, or run kv:machine and kv:concurrent"
+            )
+        if not self._marker.echoes and NO_ECHO not in told():
+            remark(NO_ECHO)
+        return self._marker
+
+    def admit(self, load_bytes: int = 0, data: bytes | None = None) -> None:
+        """Raise Undecided unless the server has memory for an input of this load right now.
+
+        `data` is the input, which becomes `last_input` if the server is alive to receive it.
+        """
+        if self._unreported is not None:  # otherwise the question about its memory shows that
+            self.require_alive()
+        room = self._patiently(self._headroom)
         if not room.fits(load_bytes):
-            raise Undecided(NO_ROOM)
+            raise Undecided(NO_ROOM, FULL)
         if not room.is_known:
             remark(UNKNOWN_ROOM)
+        self.last_input = self.last_input if data is None else data
 
     def require_room(self, what: str, load_bytes: int, fix: str) -> None:
         """Raise FarmError unless the server is known to have memory for the load of a scenario."""
-        room = self._headroom()
+        if self._unreported is not None:
+            self.require_alive()
+        room = self._patiently(self._headroom)
         if not room.is_known:
             raise FarmError(f"{self.name}: {room.objection(what, load_bytes)}")
         self._must_fit(room, what, load_bytes, fix)
 
     def clear(self) -> None:
-        """Delete the keys of this process. FarmError when nobody answers: what came before has told
-        it if it was a bug, and nothing can be tried."""
-        try:
-            self.ask(b"DEL", *(self.prefix + name for name in (*NAMES, *FEW)))
-        except (Closed, Hung) as error:
-            self.hang_up_all()
-            raise FarmError(
-                f"the server at {self.name} does not answer any more; start it again"
-            ) from error
+        """Delete the keys of this process.
+
+        Raise ServerGoneError if nobody answers, and Undecided if the server rejects the command.
+        """
+        self._delete(*(self.prefix + name for name in (*NAMES, *FEW)))
+
+    def require_alive(self) -> None:
+        """Raise ServerGoneError unless the server answers, and Undecided if it rejects commands."""
+        self._delete(self.prefix)
 
     def delete(self, pipelines: Iterable[Sequence[bytes]]) -> None:
         """Send pipelines of encoded DEL commands, as far as the server still accepts them.
@@ -169,7 +203,7 @@ class Shared(Speakers):
         """Whether it still answers."""
         self.hang_up_all()
         try:
-            self.ask(b"PING")
+            self.ask(b"DEL", self.prefix)  # it may not have PING
         except (Closed, Hung) as error:
             return "does not answer any more", str(error)
         return "", ""
@@ -180,9 +214,28 @@ class Shared(Speakers):
         with contextlib.suppress(Undecided):
             self.clear()
 
+    def _delete(self, *keys: bytes) -> None:
+        reply = self._patiently(lambda: self.ask(b"DEL", *keys))
+        if isinstance(reply, Refusal):
+            self.hang_up_all()  # the next connection logs in again
+            raise Undecided(f"inputs given up, as DEL fails with {reply.kind}", REJECTS)
+
+    def _patiently(self, attempt: Callable[[], T]) -> T:
+        """Return the result of an exchange, also if the server has to restart first."""
+        try:
+            # The clean-up after an input need not wait again for a server that is known to be gone.
+            result = attempt() if self._is_gone else liveness.patiently(attempt, Closed)
+        except (Closed, Hung) as error:
+            self.hang_up_all()
+            self._is_gone = True
+            raise liveness.gone(f"the server at {self.name}", error, self.last_input) from None
+        self._is_gone = False
+        return result
+
     def _headroom(self) -> Headroom:
         room = self._unreported or headroom.reported(self.ask(*_INFO))
         if room is None:
+            self.require_alive()
             raise FarmError(f"{self.name} no longer reports its memory in INFO; run again")
         return room
 

@@ -6,7 +6,7 @@ import asyncio
 import dataclasses
 import itertools
 from collections.abc import Generator, Iterator, Sequence
-from typing import Final, TypeVar, cast
+from typing import ClassVar, Final, TypeVar, cast
 
 from fuzzfarm.targets.mysql.reference import results
 from fuzzfarm.targets.mysql.reference.results import ResultSet, Row, ServerError
@@ -34,6 +34,9 @@ class Answer:
 class Client:
     """One connection that is logged in. Its methods raise Lost and ProtocolError."""
 
+    last_command: ClassVar[bytes | None] = None
+    """The last command that any client sent, for the message if a server dies."""
+
     def __init__(self, line: wire.Line, welcome: bytes) -> None:
         self.line = line
         self.welcome = Answer((results.read_ok(welcome),))
@@ -42,6 +45,7 @@ class Client:
 
     async def send(self, command: bytes, cuts: Sequence[int] = ()) -> None:
         """Send a command, in pieces of these sizes in turn."""
+        Client.last_command = command
         self.line.sequence = 0
         for piece in pieces(self.line.framed(command), cuts):
             await self.line.send(piece)

@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
 from fuzzfarm.targets.requirements import program
 from fuzzfarm.targets.world.process import ServerProcess, StartError, listens, python_variables
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.world.stuck import DISTURBED, Undecided
 
 _HAPROXY: Final = """global
   maxconn 200
@@ -104,7 +104,9 @@ class OnMariaDB(Stand):
         """Undecided when the servers had to be replaced."""
         now = backends()
         if now.pids != self._backends.pids:
-            raise Undecided(f"given up: MariaDB was {now.trouble or 'killed'}, and started again")
+            raise Undecided(
+                f"given up: MariaDB was {now.trouble or 'killed'}, and started again", DISTURBED
+            )
 
     def close(self) -> None:
         """Stop listening."""

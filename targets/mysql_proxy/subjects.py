@@ -2,14 +2,22 @@
 
 from __future__ import annotations
 
-import pymysql
+import functools
+from typing import Final
 
-from fuzzfarm.targets import attached
+import pymysql
+from pymysql.constants import CR
+
+from fuzzfarm.targets import attached, liveness
 from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.line import Address, Login
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.stands import Haproxy, Place, Reference, Stand
 from fuzzfarm.targets.patterns import parse
+
+_LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
+"""Error codes of a client that reaches no server."""
 
 
 def reference() -> Rig:
@@ -31,14 +39,16 @@ def at_address(address: str) -> Rig:
             f'[{attached.TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
             'primary = "127.0.0.1:3306", schema, user, and password = "VARIABLE"'
         )
-    _Theirs(entry)
-    return Rig(lambda: _Theirs(entry))
+    _Theirs(entry, was_up=False)
+    return Rig(lambda: _Theirs(entry, was_up=True))
 
 
 class _Theirs(Stand):
     """A proxy of the user's. FarmError when it, or a server behind it, lets nobody in."""
 
-    def __init__(self, entry: attached.Attached) -> None:
+    def __init__(self, entry: attached.Attached, *, was_up: bool) -> None:
+        """`was_up` means that the job has reached the servers, so a lost one is gone."""
+        self._was_up = was_up
         proxy, primary, *replicas = map(_address, (entry.address, entry.primary, *entry.replicas))
         login = Login(entry.user, entry.secret(), entry.schema)
         self.place = Place(proxy, primary, tuple(replicas), login)
@@ -53,16 +63,35 @@ class _Theirs(Stand):
 
     def _knock(self, role: str, address: Address) -> None:
         (host, port), login = address, self.place.login
-        who = {"user": login.user, "password": login.password.encode(), "database": login.database}
+        attempt = functools.partial(_log_in, address, login)
         try:
-            pymysql.connect(
-                host=host, port=port, read_timeout=20, ssl_disabled=True, autocommit=None, **who
-            ).close()
-        except (pymysql.Error, RuntimeError) as error:
+            if self._was_up:
+                liveness.patiently(attempt, ConnectionError)
+            else:
+                attempt()
+        except (OSError, pymysql.Error, RuntimeError) as error:
+            server = f"the {role} at {host}:{port}"
+            if self._was_up and isinstance(error, OSError):
+                raise liveness.gone(server, error, Client.last_command) from None
             raise FarmError(
-                f"the {role} at {host}:{port} does not let {login.user} in: {error.args[-1]}; "
+                f"{server} does not let {login.user} in: {error.args[-1]}; "
                 f"start it, or correct [{attached.TABLE}.NAME]"
             ) from None
+
+
+def _log_in(address: Address, login: Login) -> None:
+    """Log in and leave. Raise TimeoutError or ConnectionError if no server is reached."""
+    host, port = address
+    who = {"user": login.user, "password": login.password.encode(), "database": login.database}
+    try:
+        pymysql.connect(
+            host=host, port=port, read_timeout=20, ssl_disabled=True, autocommit=None, **who
+        ).close()
+    except pymysql.OperationalError as error:
+        if error.args[0] not in _LOST:
+            raise
+        kind = TimeoutError if isinstance(error.__context__, TimeoutError) else ConnectionError
+        raise kind(error.args[-1]) from None
 
 
 def _address(text: str) -> Address:

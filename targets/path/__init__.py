@@ -8,6 +8,11 @@ from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
 
 GRAMMAR: Final = "fuzzfarm.targets.path.grammar:GRAMMAR"
 RULED: Final = ("reference", "cherrypy")
+KNOWN_FILES: Final = (
+    *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
+    *("flask", "cherrypy", "twisted", "http-server"),
+)
+"""Subjects that serve the farm's files. On any other, `serve` would not send a single request."""
 
 TARGET = Target(
     subjects={
@@ -147,6 +152,7 @@ TARGET = Target(
             check="fuzzfarm.targets.path.serve:check",
             summary="ordinary requests get exactly the file that they are for",
             grammar=GRAMMAR,
+            subjects=KNOWN_FILES,
             sensitive=True,
         ),
         "total": Fuzz(

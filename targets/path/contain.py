@@ -53,11 +53,12 @@ _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
 def check(data: bytes, server: Server) -> None:
     """Violation when something gets out, or in."""
     request = server.parse(data)
-    answer = server.ask(request)
-    require_contained(request, answer, server)
-    _require_own_redirect(request, answer)
-    _require_no_injection(request, answer)
-    _require_same_for_missing(request, answer, server)
+    with server.vitals.execution():
+        answer = server.ask(request)
+        require_contained(request, answer, server)
+        _require_own_redirect(request, answer)
+        _require_no_injection(request, answer)
+        _require_same_for_missing(request, answer, server)
 
 
 def require_contained(request: Request, answer: Answer, server: Server) -> None:

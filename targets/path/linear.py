@@ -41,7 +41,10 @@ LIST: Final = (
 
 def check(data: bytes, server: Server) -> None:
     """Violation when time grows clearly faster; failures of the server are for `total`."""
-    _ask(data, server)
+    with server.vitals.execution():
+        _ask(data, server)
+    if server.vitals.timed_out:  # each of the many longer requests would wait as long
+        return
     _require_ranges_linear(data, server)
     cuts = sorted({at for found in _CUT.finditer(data) for at in found.span()})
     growth.require_linear(

@@ -10,6 +10,7 @@ from fuzzfarm.targets.path import mounted
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.request import ETAG, Request, parse
 from fuzzfarm.targets.path.site import Site
+from fuzzfarm.targets.path.vitals import Vitals
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,6 +43,8 @@ class Server:
     """Prefix of the path, `/static`, or empty for the whole tree → what is promised below it."""
     expects: Callable[[Request], Answer | None] | None = None
     """The exact answer of a server whose rules are stated in full; None: nothing is said."""
+    vitals: Vitals = dataclasses.field(default_factory=Vitals)
+    """State of a user's server. Other subjects record nothing in it."""
 
     def __post_init__(self) -> None:
         mounted.announce(self.mounts)

@@ -6,7 +6,9 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.server import Server
+from fuzzfarm.targets.path.vitals import KilledError
 
 REFUSALS: Final = frozenset({501, 505})
 """Server errors that say what the client did: a method or a version that nobody knows."""
@@ -16,13 +18,22 @@ _PROPER = re.compile(rb"/[\x21-\x7e]*")
 def check(data: bytes, server: Server) -> None:
     """Violation, or the exception that the server failed with."""
     request = server.parse(data)
-    answer = server.ask(request)
+    # What CONNECT asks for is no path.
+    proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
+    with server.vitals.execution():
+        try:
+            answer = server.ask(request)
+        except KilledError as killed:
+            # Even a malformed request must not do that. The next execution ends the job.
+            answer, proper = killed.answer, True
+        _judge(answer, proper=proper)
+
+
+def _judge(answer: Answer, *, proper: bool) -> None:
     if answer.status >= 500 and answer.status not in REFUSALS:
         if answer.error is not None:
             raise answer.error
         raise Violation(f"total: fails with status {answer.status}")
-    # What CONNECT asks for is no path.
-    proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
     # Silence may be a refusal, but not when an error of the language is behind it.
     failed = proper or type(answer.error).__module__ == "builtins"
     if not answer.status and answer.error is not None and failed:

@@ -18,11 +18,11 @@ from fuzzfarm.targets.kv.servers import HOST, Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.leftovers import cleaning
 from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.remarks import remark
+from fuzzfarm.targets.remarks import remark, untested
 
 TRIES: Final = 100
 """Number of times that a plan is played when it is looked at alone: clients meet by chance."""
-
+TOO_MANY: Final = "too many commands overlapped to check their order: run on a less busy machine"
 
 _crowds: Final[weakref.WeakKeyDictionary[Private | Shared, Crowd]] = weakref.WeakKeyDictionary()
 
@@ -54,11 +54,17 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
         server.clear()  # it may be another one from then on, at another port
         if isinstance(server, Private):
             return _crowd(server, (HOST, server.port)).play(plan, server, b"")
-        server.admit()
+        server.admit(data=_written(plan))
         with cleaning(server.rest):
             return _crowd(server, server.address).play(plan, server, server.prefix)
 
     return with_connections
+
+
+def _written(plan: Plan) -> bytes:
+    """Return the commands of a plan as lines, each with the number of its client."""
+    numbered = enumerate(plan, 1)
+    return b"\n".join(b"%d: %b" % (n, b" ".join(words)) for n, own in numbered for words in own)
 
 
 def check(plan: Plan, subject: Pair | Own) -> None:
@@ -80,6 +86,7 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
             stuck, told = explain(history)
         except TooManyOrders:
             remark("histories undecided")
+            untested(TOO_MANY)
             return
         if stuck:
             raise Violation(f"concurrent: no order explains {stuck}", told)

@@ -18,6 +18,10 @@ from fuzzfarm.targets.world.stuck import Undecided
 
 PATIENCE_S: Final = 5.0
 """Wall seconds without any reply, after which the outcome of what is open is unknown."""
+UNANSWERED: Final = (
+    "the server answered none of the concurrent commands, or did not know them: "
+    "see whether it serves several clients at once"
+)
 
 
 class Client(Replies):
@@ -46,12 +50,17 @@ class Crowd:
         self.address = address
         self._heed = heed
         self._clients: list[Client] = []
+        self._has_results = False
+        """Whether any plan had a result. From then on, one of unknown commands is normal."""
 
     def play(self, plan: Plan, server: Speakers, prefix: bytes) -> lin.History:
-        """Play a plan and return its history. `prefix` goes before the names of keys."""
+        """Play a plan and return its history. `prefix` goes before the names of keys.
+
+        Raise Undecided if no command has a result: every order would explain that history.
+        """
         while len(self._clients) < len(plan):
             self._clients.append(Client(server))
-        history = lin.History()
+        history, answered = lin.History(), False
         left = [list(reversed(commands)) for commands in plan]
         opened: dict[int, lin.Operation] = {}
         with selectors.DefaultSelector() as selector:
@@ -79,10 +88,14 @@ class Crowd:
                         history.fail(opened.pop(number))
                     else:
                         history.ok(opened.pop(number), plain(reply))
+                        self._has_results = True
+                    answered = True
                     self._next(number, left[number], opened, history, prefix)
                     end_s = time.monotonic() + PATIENCE_S
             for number in list(opened):
                 self._lose(number, opened, history, server)
+        if any(plan) and not (answered and self._has_results):
+            raise Undecided("histories without any result", UNANSWERED)
         return history
 
     def close(self) -> None:

@@ -9,6 +9,7 @@ from typing import Final
 from hypothesis import reject
 from hypothesis.stateful import RuleBasedStateMachine
 
+from fuzzfarm.targets import liveness
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.machine.guarded import Guarded
 from fuzzfarm.targets.kv.machine.steps import Steps, Store, prefixed, words
@@ -23,6 +24,7 @@ from fuzzfarm.targets.world.clock import Clock, RealClock
 
 LARGE_BYTES: Final = 1 << 16
 """Size of a command before which a user's server is asked for its free memory again."""
+SHOWN_BYTES: Final = 40
 COPIES: Final = 4
 """Bytes of memory for each byte that was sent: strings grow by doubling, and replies copy them."""
 
@@ -70,6 +72,8 @@ class Attached(Tidy, Served):
 
     store: Shared
     _sent_bytes = 0
+    _lines = b""
+    """The last commands of this test case."""
 
     def asked(self, words: Sequence[bytes]) -> Reply:
         """Send a command with prefixed keys. Reject the test case if the server lacks memory."""
@@ -80,7 +84,11 @@ class Attached(Tidy, Served):
             with watched(self.store):
                 self.store.admit(COPIES * self._sent_bytes)
                 is_admitted = True
-        return super().asked(prefixed(words, self.store.prefix)) if is_admitted else reject()
+        if not is_admitted:
+            reject()
+        self._lines += b" ".join(word[:SHOWN_BYTES] for word in words) + b"\n"
+        self.store.last_input = self._lines = self._lines[-liveness.SHOWN_BYTES :]
+        return super().asked(prefixed(words, self.store.prefix))
 
 
 def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:

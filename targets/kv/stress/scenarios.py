@@ -13,7 +13,7 @@ from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
-from fuzzfarm.targets.kv.talk import Refusal
+from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
 from fuzzfarm.targets.world.stuck import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
@@ -49,7 +49,11 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
     play = {"storm": storm, "ends": ends}[name]
     if isinstance(server, Shared):
         try:
-            return play(server, scale)
+            try:
+                return play(server, scale)
+            except (Closed, Hung):
+                server.require_alive()
+                raise
         except Undecided as condition:  # a suite that stopped half-way must not pass
             raise FarmError(f"{server.name}: {condition}; fix that and run again") from None
     if not isinstance(server, Private):

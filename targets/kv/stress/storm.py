@@ -6,10 +6,11 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from fuzzfarm.targets.errors import ServerGoneError
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
-from fuzzfarm.targets.kv.talk import Closed, Hung, encode
+from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.leftovers import cleaning
 
 CLIENTS: Final = 100
@@ -37,6 +38,7 @@ def storm(server: Speakers, scale: float) -> str:
         return _play(server, _blocks(b"", keys), lambda _: True)
     load_bytes = CLIENTS * (keys * KEY_BYTES + CLIENT_BYTES)
     server.require_room("scenario storm", load_bytes, "lower --scale")
+    server.last_input = b"storm %g" % scale
     blocks = _blocks(server.prefix, keys)
     sent = reached = 0
 
@@ -44,7 +46,7 @@ def storm(server: Speakers, scale: float) -> str:
         nonlocal sent, reached
         sent, reached = sent + 1, max(reached, block + 1)
         if sent % _LOOK_EVERY == 0:  # other clients may have taken the memory meanwhile
-            with contextlib.suppress(Closed, Hung):  # the flood reports a server that is gone
+            with contextlib.suppress(ServerGoneError):  # the flood reports a server that is gone
                 server.require_room("the rest of scenario storm", 0, "lower --scale")
         return not is_ending()
 

@@ -32,7 +32,7 @@ def test_a_run_ends_soon_when_its_server_is_gone(tmp_path, number: signal.Signal
     done = finish(process, 0.0)
     os.kill(server.pid, signal.SIGCONT)
     server.stop()
-    assert done.code in (1, 2), done.stdout  # a dialog may have been the last to see it
+    assert done.code in (1, 3), done.stdout  # a dialog may have been the last to see it
     assert "does not answer any more; start it again" in done.stdout
 
 
@@ -43,6 +43,7 @@ def test_a_server_that_stops_writing_in_mid_run_has_no_bug(tmp_path) -> None:
     process = begun(farm, f"kv:machine@tcp://127.0.0.1:{server.port}", "--executions", "2000")
     server.ask(b"CONFIG", b"SET", b"min-replicas-to-write", b"1")
     done = finish(process, 0.0)
-    assert done.code == 0, done.stdout + done.stderr
+    assert done.code in (0, 3), done.stdout + done.stderr  # 3 if most executions came too late
+    assert not farm.crashes
     assert "given up, as the server says 'NOREPLICAS" in done.stdout
     server.stop()

@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.children import limits
 from fuzzfarm.targets import faults, remarks
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.kv import subjects
 from fuzzfarm.targets.kv.commands import is_sent
 from fuzzfarm.targets.kv.talk import encode
@@ -158,9 +158,7 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
         assert judge.ask(b"KEYS", b"*") == [b"s"], harmful
     assert judge.ask(b"INFO", b"errorstats").count(b"errorstat_") == 0, "none of them was sent"
     judge.stop()
-    with pytest.raises(Violation, match="the server does not answer any more"):
-        check.check(dialog(LOGIN + encode((b"GET", KEY))), pair)
-    with pytest.raises(FarmError, match="any more: start it again"):
+    with pytest.raises(ServerGoneError, match="any more; start it again"):
         check.check(dialog(LOGIN + encode((b"GET", KEY))), pair)
 
 

@@ -84,7 +84,7 @@ def check(data: bytes, subject: Pair) -> None:
         if server.shared is None:
             _play(server, steps, clients)
         else:
-            _play_shared(server, server.shared, steps, clients)
+            _play_shared(server, server.shared, data, steps, clients)
     except Undecided as nothing:
         nothing.remark()
     finally:
@@ -98,16 +98,13 @@ def _close(clients: Iterable[Client]) -> None:
 
 
 def _play_shared(
-    server: Attacked, shared: Shared, steps: Sequence[Step], clients: Sequence[Client]
+    server: Attacked, shared: Shared, data: bytes, steps: Sequence[Step], clients: Sequence[Client]
 ) -> None:
     """Play a dialog to a user's server, on this worker's keys and within its free memory."""
     load_bytes = guard.load_bytes([(client.data, client.heard) for client in clients])
     if load_bytes is None:
         raise Undecided("dialogs not sent because they could allocate too much memory")
-    try:
-        shared.admit(load_bytes)
-    except (Closed, Hung) as error:
-        raise server.lost(error) from None
+    shared.admit(load_bytes, data)
     renamed = _renamed(steps, clients, shared.prefix)
     left = set().union(*(guard.keys_of(client.heard.possible) for client in clients))
 
@@ -199,7 +196,7 @@ def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
         sent[id(client)] = before + len(given or b"")
         if given is not None and last[id(client)] == at and client.is_plain:
             client.mark = server.mark()
-            data = given + encode((b"PING", client.mark))
+            data = given + server.marker.request(client.mark)
         if data and joined and joined[-1][0] is client and before in client.heard.borders:
             joined[-1] = client, (joined[-1][1] or b"") + data
         else:

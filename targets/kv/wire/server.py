@@ -12,7 +12,9 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets import liveness
+from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.kv import markers
 from fuzzfarm.targets.kv.servers import DYING_S, HOST, Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Talk, encode
@@ -107,6 +109,7 @@ class Attacked:
         elif not isinstance(server, Shared):
             raise MissingError("this release has no TCP server: choose another subject")
         self._server: Private | Shared = server
+        self.marker = server.marker(must_echo=True) if isinstance(server, Shared) else markers.USUAL
         self._running: _Running | None = None
         self._ran = False
         self._pid = os.getpid()
@@ -128,22 +131,23 @@ class Attacked:
         return self._server.pid if isinstance(self._server, Private) else None
 
     def begin(self) -> None:
-        """Have it run. FarmError when the user's own does not."""
+        """Have it run. Raise ServerGoneError if it is the user's and does not."""
         if self._pid != os.getpid():  # connections belong to the process that opened them
             self._pid, self._running = os.getpid(), None
         if self._running is not None:
             return
+        if self.shared is not None:
+            self.shared.require_alive()
         try:
             self._running = self._start()
             self._ran = True
         except (MissingError, StartError) as error:
             raise not_started(str(error), again=self._ran) from None
         except (Closed, Hung) as error:
-            if not self.is_shared:
+            if self.shared is None:
                 raise self.lost(error) from None
-            raise FarmError(
-                f"no server answers at {self._server.name} any more: start it again"
-            ) from None
+            name = f"the server at {self.shared.name}"
+            raise liveness.gone(name, error, self.shared.last_input) from None
 
     def open(self, *, known: bool) -> tuple[Talk, bytes]:
         """A connection, and what its client has to say first if it is to be `known`: the password,
@@ -168,7 +172,7 @@ class Attacked:
         """Send a PING on a connection of its own, and delete keys before it."""
         keys = tuple(without)
         data = encode((b"DEL", *keys)) if keys else b""
-        self._now.control.send(data + encode((b"PING", mark)))
+        self._now.control.send(data + self.marker.request(mark))
 
     def wait_for(self, mark: bytes) -> None:
         """Read up to the reply to that PING. Closed, Hung or Malformed."""
@@ -210,7 +214,7 @@ class Attacked:
         server = self._server
         if isinstance(server, Shared):
             control = server.connect()
-            control.ask(b"PING")
+            control.ask(self.marker.command)
             return _Running(control, server.connect, [])
         port, pid = server.port, server.pid
         patience = Patience(pid or os.getpid())

@@ -11,7 +11,7 @@ import pymysql
 import pytest
 
 from fuzzfarm.targets import faults, remarks
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.errors import FarmError, MissingError, ServerGoneError
 from fuzzfarm.targets.mysql_proxy import TARGET, integration, stands, stream, subjects
 from fuzzfarm.targets.mysql_proxy.backends import mariadb
 from fuzzfarm.targets.mysql_proxy.session import statements as said
@@ -158,7 +158,7 @@ def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
     with pytest.raises(Violation, match="the variable of the one before"):
         integration.check(b"isolation", rig)
     proxy.stop()
-    with pytest.raises(FarmError, match="the proxy at"):
+    with pytest.raises(ServerGoneError, match=r"the proxy at .*start it again.*last input"):
         play(rig, "dead-recycled")
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import http.server
-import socket
 import sys
 import threading
 import types
@@ -108,8 +107,7 @@ def _port() -> Iterator[int]:
 
 
 def test_a_running_server_is_attached_by_its_address(port: int) -> None:
-    """Its answers are those on the wire; one that is not there is the user's mistake, and one that
-    ends under the requests is a finding."""
+    """Its answers are those on the wire; one that is not there is the user's mistake."""
     server = attach(f"tcp://127.0.0.1:{port}")
     assert server.ask(parse(b"/hello.txt")).body == ORDINARY["hello.txt"]
     contain.check(b"/../secret.txt", server)
@@ -117,7 +115,3 @@ def test_a_running_server_is_attached_by_its_address(port: int) -> None:
     for address in ("tcp://127.0.0.1", "tcp://127.0.0.1:1"):
         with pytest.raises(FarmError):
             attach(address)
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        short = attach("tcp://{}:{}".format(*listener.getsockname()))
-    with pytest.raises(Violation, match="the server is gone"):
-        total.check(b"/", short)

@@ -1,0 +1,119 @@
+"""The HTTP client for a server that the user started."""
+
+from __future__ import annotations
+
+import contextlib
+import socket
+from collections.abc import Callable
+from typing import Final, TypeVar
+
+from fuzzfarm.targets import liveness, remarks
+from fuzzfarm.targets.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.path import vitals
+from fuzzfarm.targets.path.answer import Answer, read
+from fuzzfarm.targets.path.request import Request
+
+T = TypeVar("T")
+TIMEOUT_S = 5.0
+"""Seconds without a byte after which a request counts as unanswered."""
+PROBE_S = 7.0
+"""The same for `PROBE`. After 15 s without progress the worker itself would count as hung."""
+MAX_ANSWER: Final = 16 << 20
+CLOSED: Final = Answer(0, problem=vitals.CLOSED)
+PROBE: Final = Request(b"GET", b"/fuzzfarm-probe")
+"""A harmless request, which shows whether the server still works."""
+
+
+class Client:
+    """Sends each request on a connection of its own, and notices when the server is gone."""
+
+    def __init__(self, place: tuple[str, int], name: str) -> None:
+        """Raise FarmError if nothing listens, and ServerGoneError if the server never responds."""
+        self._place = place
+        self._name = f"the server at {name}"
+        self._last: bytes | None = None
+        """The last request of a check that the server accepted, in the format of an input."""
+        self._gone = ""
+        """The message of the error, once the server is gone."""
+        self._has_restarted = self._timed_out = False
+        try:
+            first = _exchange(self._connect(), PROBE, PROBE_S)
+        except OSError as error:
+            raise FarmError(f"no server answers at {name}: {error}; start it first") from error
+        if first.problem == vitals.TIMED_OUT and not first.body:
+            raise ServerGoneError(
+                f"{self._name} accepts a connection and does not respond within "
+                f"{PROBE_S:g} s: restart it, and check that the port serves plain HTTP"
+            )
+        self._answers_probe = not _outage(first)
+
+    def ask(self, request: Request) -> Answer:
+        """Return the response. Raise ServerGoneError if the server is gone before or after it."""
+        if self._gone:
+            raise ServerGoneError(self._gone)
+        try:
+            if self._timed_out:  # not sooner, because a replay has time for only one timeout
+                self._patiently(self._probe)
+            connection = self._patiently(self._connect)
+        except OSError as error:
+            raise liveness.gone(self._name, error, self._last) from None
+        lines = [b"%b %b" % (request.method, request.target)]
+        self._last = b"\n".join(lines + [b"%b: %b" % header for header in request.headers])
+        answer = _exchange(connection, request, TIMEOUT_S)
+        self._timed_out = answer.problem == vitals.TIMED_OUT
+        if _outage(answer) and not self._timed_out:
+            try:
+                self._patiently(self._probe)
+            except OSError as error:
+                self._gone = str(liveness.gone(self._name, error, self._last))
+                raise vitals.KilledError(self._gone, answer) from None
+        return answer
+
+    def _connect(self) -> socket.socket:
+        return socket.create_connection(self._place, timeout=TIMEOUT_S)
+
+    def _probe(self) -> None:
+        """Raise OSError unless the server treats `PROBE` as well as it did at the start.
+
+        A connection alone proves nothing: a port forwarder or a reverse proxy outlives the server.
+        """
+        answer = _exchange(self._connect(), PROBE, PROBE_S)
+        if self._answers_probe and (outage := _outage(answer)):
+            raise (TimeoutError if answer.problem == vitals.TIMED_OUT else ConnectionError)(outage)
+
+    def _patiently(self, attempt: Callable[[], T]) -> T:
+        """Return the result of an attempt, and remark on it if the server had to restart first."""
+        with contextlib.suppress(ConnectionError):
+            return attempt()
+        result = liveness.patiently(attempt, ConnectionError)
+        if self._last is None or self._has_restarted:
+            remarks.remark("other outages of the server")
+        else:
+            remarks.remark(f"outage of the server after the input {liveness.shown(self._last)}")
+        self._has_restarted = True
+        return result
+
+
+def _outage(answer: Answer) -> str:
+    """Return why this answer may come from a server that is down, or an empty string."""
+    if answer.status in vitals.UNAVAILABLE:
+        return f"status {answer.status}"
+    return "" if answer.status or answer.body else answer.problem
+
+
+def _exchange(connection: socket.socket, request: Request, timeout_s: float) -> Answer:
+    received = bytearray()
+    closed = False
+    with connection:
+        try:
+            connection.settimeout(timeout_s)
+            connection.sendall(request.wire())
+            while len(received) < MAX_ANSWER and not closed:
+                data = connection.recv(65536)
+                received += data
+                closed = not data
+        except TimeoutError:
+            return Answer(0, body=bytes(received), problem=vitals.TIMED_OUT)
+        except ConnectionError:
+            closed = True
+    return read(bytes(received), request.method, closed=closed) if received else CLOSED

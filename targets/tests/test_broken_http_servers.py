@@ -1,0 +1,143 @@
+"""No check of `path` or `functions` passes on a server that is dead, silent or rejects all."""
+
+from __future__ import annotations
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets import path, remarks
+from fuzzfarm.targets.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.functions import deploy, remote
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.path import contain, linear, total, vitals
+from fuzzfarm.targets.path.servers import tcp
+from fuzzfarm.targets.path.servers.attached import server_at
+from fuzzfarm.targets.tests.broken_servers import starter
+
+CHECKS = pytest.mark.parametrize("check", [contain.check, linear.check])
+
+
+@pytest.fixture
+def start(monkeypatch):
+    with starter(monkeypatch) as start:
+        yield start
+
+
+def status(code: int) -> bytes:
+    return b"HTTP/1.1 %d Text\r\nContent-Length: 0\r\nConnection: close\r\n\r\n" % code
+
+
+def http(*, deadly: bytes = b"/fatal", afterwards: bytes | None = None, usual: bytes = status(404)):
+    """Return a server that a request breaks: it dies, or from then on sends `afterwards`."""
+    broken = []
+
+    def serve(server, connection) -> None:
+        if deadly in connection.recv(1 << 20):
+            broken.append(True)
+        if broken and afterwards is None:
+            server.die()
+        elif broken and afterwards == b"silence":
+            connection.recv(1)
+        else:
+            connection.sendall(afterwards if broken else usual)
+
+    return serve
+
+
+@CHECKS
+@pytest.mark.parametrize("afterwards", [None, b"", status(502)], ids=["dies", "closes", "502"])
+def test_the_input_that_kills_the_server_is_named(start, check, afterwards) -> None:
+    server = start(http(afterwards=afterwards))
+    subject = server_at(server.address)
+    check(b"/fine", subject)
+    assert remarks.untested_counts() == {}
+    with pytest.raises(ServerGoneError, match=rf"{server.address} .*start it.*GET /fatal\\nA: b"):
+        check(b"/fatal\nA: b", subject)
+
+
+def test_total_reports_the_deadly_input_as_a_crash_and_then_ends(start) -> None:
+    subject = server_at(start(http()).address)
+    with pytest.raises(Violation, match="total: the connection is closed without an answer"):
+        total.check(b"/fatal", subject)
+    with pytest.raises(ServerGoneError, match="GET /fatal"):
+        total.check(b"/innocent", subject)
+
+
+def test_a_death_between_two_requests_is_no_crash(start) -> None:
+    server = start(http())
+    subject = server_at(server.address)
+    server.die()
+    with pytest.raises(ServerGoneError, match="refused"):
+        total.check(b"/innocent", subject)
+
+
+def test_a_server_that_falls_silent_is_gone(start, monkeypatch) -> None:
+    server = start(http(afterwards=b"silence"))
+    subject = server_at(server.address)
+    monkeypatch.setattr(tcp, "TIMEOUT_S", 0.1)
+    monkeypatch.setattr(tcp, "PROBE_S", 0.1)
+    contain.check(b"/fatal", subject)
+    assert remarks.untested_counts() == {vitals.SILENT: 1}
+    with pytest.raises(ServerGoneError, match="GET /fatal"):
+        contain.check(b"/innocent", subject)
+    with pytest.raises(ServerGoneError, match="accepts a connection and does not respond"):
+        server_at(server.address)
+
+
+def test_a_short_outage_is_remarked_with_its_input(start) -> None:
+    replies = iter([status(404), b"", b""])
+    server = start(lambda _, it: (it.recv(1 << 20), it.sendall(next(replies, status(404)))))
+    contain.check(b"/fatal", server_at(server.address))
+    assert remarks.told() == "1 outage of the server after the input b'GET /fatal'"
+
+
+@CHECKS
+@pytest.mark.parametrize(
+    ("reply", "reason", "count"),
+    [
+        (b"", vitals.HANGS_UP, 30),
+        (b"-ERR unknown command\r\n", vitals.NOT_HTTP, 30),
+        (status(401), vitals.LOGIN, 30),
+        (status(429), vitals.THROTTLED, 30),
+        (status(502), vitals.FAILS, 30),
+        (status(500), vitals.FAILS, 31 - vitals.STREAK),
+        (status(400), vitals.REJECTS, 31 - vitals.STREAK),
+    ],
+    ids=["closes", "not HTTP", "401", "429", "502", "500", "400"],
+)
+def test_a_useless_response_is_no_verdict(start, monkeypatch, check, reply, reason, count) -> None:
+    monkeypatch.setattr(linear.growth, "require_linear", lambda *_, **__: None)  # it takes seconds
+    subject = server_at(start(http(usual=reply)).address)
+    for _ in range(30):
+        check(b"/../secret.txt", subject)
+    assert remarks.untested_counts() == {reason: count}
+
+
+def test_serve_applies_only_where_the_files_are_known() -> None:
+    known = {name for name, subject in path.TARGET.subjects.items() if not subject.argument}
+    assert set(path.TARGET.checks["serve"].subjects) == known
+
+
+def test_a_run_that_kills_its_server_exits_with_3(start, tmp_path) -> None:
+    server, farm = start(http(deadly=b"%00")), Farm(tmp_path / "home", tmp_path)
+    process = farm.start("run", f"path:contain@tcp://{server.address}", "--executions", "9000")
+    printed = process.communicate(timeout=300)[0]
+    assert (process.returncode, farm.crashes) == (3, {})
+    assert "%00" in printed.partition("the last input that this job sent")[2]
+
+
+def test_a_module_that_kills_the_runtime_is_a_crash(start, monkeypatch) -> None:
+    monkeypatch.setenv("FUNCTIONS_KEY", "key" * 11)
+    server = start(http(deadly=b"POST"))
+    runtime = remote.at_address(server.address)
+    with pytest.raises(Violation, match="ends a connection unanswered"):
+        deploy.check(b"module", runtime)
+    with pytest.raises(ServerGoneError, match="POST /functions/v1/deploy"):
+        deploy.check(b"another", runtime)
+    for address, cause in (
+        (server.address, "refused"),
+        (start(http(usual=b"")).address, "no HTTP"),
+    ):
+        with pytest.raises(FarmError, match=cause) as raised:
+            remote.at_address(address)
+        assert raised.value.exit_code == 2
