@@ -163,8 +163,15 @@ class Engine:
             os._exit(BROKE)
         if self._counters is not None:
             self._failed = self._counters.copy()
-            self._has_coverage = self._has_coverage or bool(self._failed.strip(b"\0"))
+            self._note_coverage(self._failed)
             self._counters.forget()  # mutating what fails would mostly find the same failure again
+
+    def _note_coverage(self, counters: bytes) -> None:
+        """Note coverage that libFuzzer ignores: that of the first execution and of failing ones."""
+        if not self._has_coverage and counters.strip(b"\0"):
+            self._has_coverage = True
+            if self._count() >= self._runs > 0:  # the final report was sent before this execution
+                self.report()
 
     def _sampled(self, data: bytes, subject: Any) -> object:
         if leaks.watch is not None and not self._spec.steady:
@@ -190,7 +197,10 @@ class Engine:
         if self._counters is not None:
             self._counters.forget()  # what these reach is still new when a small input does
         self._go_on_beginning()
-        return self._run(data, subject)
+        result = self._run(data, subject)
+        if self._counters is not None:
+            self._note_coverage(self._counters.copy())
+        return result
 
     def _go_on_beginning(self) -> None:
         if self._intake is not None and self._intake.begins():

@@ -92,8 +92,8 @@ class Finder:
             )
         if found is None:
             return None
-        line, data = found
-        for data in itertools.chain([data], self._window(sys.maxsize)):  # noqa: B020 - tries the others next
+        line, likeliest = found
+        for data in itertools.chain([likeliest], self._window(sys.maxsize)):
             if frames := self._calls_at(line, data):
                 return Site(frames, data)
         return None
@@ -168,20 +168,19 @@ class Finder:
 
     def _of_handles(self, folder: str) -> tuple[Line, bytes] | None:
         """Return the line that made most of the descriptors or threads that stay."""
-        known = set(os.listdir(folder))  # noqa: PTH208 - only the names are needed
+        known = _entries(folder, set())
         origins: dict[str, tuple[Line, bytes]] = {}
         data = b""
 
         def finished(line: Line | None) -> None:
             nonlocal known
-            now = {name for name in os.listdir(folder) if name in known or _exists(folder, name)}  # noqa: PTH208 - as above
+            now = _entries(folder, known)
             for name in known - now:
                 origins.pop(name, None)
             if line is not None:
                 origins.update(dict.fromkeys(now - known, (line, data)))
             known = now
 
-        known = {name for name in known if _exists(folder, name)}
         for data in self._window(sys.maxsize):
             self._trace_lines(data, finished)
             if len(origins) >= LEAKED:
@@ -246,9 +245,10 @@ def _release(allocations: list[tuple[Line | None, int]], size: int) -> None:
             allocations.append((line, -size))
 
 
-def _exists(folder: str, name: str) -> bool:
-    """Return whether an entry is still there; a listing includes its own descriptor."""
-    return os.path.lexists(f"{folder}/{name}")
+def _entries(folder: str, known: set[str]) -> set[str]:
+    """Return the names in a folder of /proc, without the descriptor of the listing itself."""
+    names = os.listdir(folder)  # noqa: PTH208 - it runs for each line, and pathlib is slower
+    return {name for name in names if name in known or os.path.lexists(f"{folder}/{name}")}
 
 
 @contextlib.contextmanager

@@ -31,7 +31,7 @@ from fuzzfarm.harness.children.spec import Spec, read
 from fuzzfarm.harness.children.watch import Watch
 from fuzzfarm.harness.failures.failure import from_exception, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.targets import resource, rows
+from fuzzfarm.targets import remarks, resource, rows
 from fuzzfarm.targets.errors import FarmError, MissingError
 
 if TYPE_CHECKING:
@@ -79,11 +79,18 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         faulthandler.enable(fault, all_threads=False)
         for one in earlier:
             execute(one)
+        undecided = remarks.untested_counts()
         error = execute(data)
     if isinstance(error, FarmError):  # the input is none that the check can take
         channel.say(Refused(str(error), error.exit_code))
         return
-    if error is not None:
+    if error is None:
+        for reason, count in remarks.untested_counts().items():
+            if count > undecided.get(reason, 0):  # a stored crash must not count as fixed
+                text = f"the input gave no verdict, because {reason}"
+                channel.say(Refused(text, MissingError.exit_code))
+                return
+    else:
         let_go(error)
         if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
             channel.say(

@@ -8,9 +8,11 @@ from collections.abc import Iterator
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.nightly.jobs import Job
+from fuzzfarm.targets import busy
 
 PASSED, FAILED, MISSING = "passed", "FAILED", "DID NOT RUN"
-"""States of a job."""
+NOT_MEASURED = "NOT MEASURED"
+"""States of a job. In the last one, the machine was too busy to measure one of its scenarios."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -49,6 +51,9 @@ def result(job: Job, run: Run | None) -> Result:
         return Result(job, PASSED, "", ended.wall_s, rows)
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
+    is_refused = any(item.refused for item in run.jobs.values())
+    if not is_refused and any(row.measured.startswith(busy.NOT_MEASURED) for row in rows):
+        return Result(job, NOT_MEASURED, "", ended.wall_s, rows)
     refused = [why for item in run.jobs.values() if (why := item.not_tested or item.refused)]
     return Result(job, MISSING, refused[0] if refused else ended.reason, ended.wall_s, rows)
 
