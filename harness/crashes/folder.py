@@ -175,6 +175,8 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
             failure=older.today(example.failure),
             own=older.today_modules(example.own),
         )
+    if version < 8:
+        example = older.named_by_project(example, str(record["target"]))
     crash = Crash(
         id=str(record["id"]),
         target=str(record["target"]),

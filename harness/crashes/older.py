@@ -1,4 +1,4 @@
-"""What the farm stored when its rooms were packages of their own, told by the names of today."""
+"""Converts the failures that earlier versions stored to the form that they would have today."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ import pathlib
 import re
 from collections.abc import Iterator
 
+from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.early import ROOT
-from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.failures.failure import Failure, Frame, with_project
+from fuzzfarm.harness.failures.fingerprint import coarser, title
 
 NAME = "fuzzfarm"
 """The package that holds the rooms."""
@@ -32,6 +34,17 @@ def today(failure: Failure) -> Failure:
 def today_modules(names: tuple[str, ...]) -> tuple[str, ...]:
     """Prefixes of modules: those that the farm has by this name are below its package now."""
     return tuple(f"{NAME}.{name}" if _is_ours(name) else name for name in names)
+
+
+def named_by_project(example: Example, target: str) -> Example:
+    """Return an example from before fingerprint version 8 with its project's frames marked.
+
+    The title is made again where it named a library or an exception group.
+    """
+    failure = with_project(example.failure) if target == "pytest" else example.failure
+    is_outdated = failure.members or coarser(failure, example.own)
+    shown = title(failure, example.own) if is_outdated else example.title
+    return dataclasses.replace(example, failure=failure, title=shown)
 
 
 def _frames(failure: Failure) -> Iterator[Frame]:

@@ -33,7 +33,8 @@ from fuzzfarm.harness.crashes.folder import (
     update,
 )
 from fuzzfarm.harness.crashes.rulings import Rulings
-from fuzzfarm.harness.failures.fingerprint import VERSION
+from fuzzfarm.harness.failures.fingerprint import VERSION, coarser, where
+from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.targets.errors import FarmError
 
@@ -232,6 +233,10 @@ def load(home: Home, prefix: str) -> Crash:
         return named[start] if start in named else next(iter(named.values()))
     if not named:
         raise FarmError(f"no crash {prefix!r} in {home.root}: {_nearest(digits, known)}")
+    shared = set.intersection(*(set(crash.aliases) for crash in named.values()))
+    if any(name.startswith(start) for name in shared) and not found:
+        # A newer fingerprint made several crashes of one. Its ID stays with the one that was there.
+        return min(named.values(), key=lambda crash: (crash.first_s, crash.id))
     ids = sorted(named)
     shown = ", ".join(ids[:8]) + (f" and {len(ids) - 8} more" if len(ids) > 8 else "")
     raise FarmError(f"{prefix!r} could be any of {shown}; write more digits")
@@ -293,7 +298,7 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
     """
     for alias in crash.aliases:
         known = read(home.crash(alias))
-        if isinstance(known, Crash) and known.id == alias:
+        if isinstance(known, Crash) and known.id == alias and not _is_another(known, crash):
             example = dataclasses.replace(
                 known.example, failure=crash.example.failure, title=crash.example.title
             )
@@ -307,6 +312,19 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
             )
             return _renamed(home, alias, finer)
     return None
+
+
+def _is_another(known: Crash, crash: Crash) -> bool:
+    """Return whether a stored crash only shares its fingerprint of version 7 with `crash`.
+
+    That is so if it never passed through the function that names `crash` today.
+    """
+    failure, own = crash.example.failure, crash.example.own
+    call = where(failure, own)
+    if call is None or known.fingerprint != coarser(failure, own):
+        return False
+    frames = (frame for link in links(known.example.failure) for frame in link.frames)
+    return all((frame.module, frame.function) != (call.module, call.function) for frame in frames)
 
 
 def _renamed(home: Home, before: str, crash: Crash) -> Crash:

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from types import CodeType, TracebackType
 from typing import Any
 
-from fuzzfarm.harness.failures import note
+from fuzzfarm.harness.failures import note, ownership
 from fuzzfarm.harness.failures.documented import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
@@ -57,6 +57,8 @@ class Frame:
     """The line that it stands in."""
     knows: bool = False
     """Whether the function handles such an error elsewhere (see `documented`)."""
+    project: bool = False
+    """Whether the call is in the project that a Hypothesis suite tests (see `ownership`)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -125,6 +127,7 @@ def _frame(record: dict[str, Any]) -> Frame:
         statement=str(record.get("statement", "")),
         source=str(record.get("source", "")),
         knows=bool(record.get("knows", False)),
+        project=bool(record.get("project", False)),
     )
 
 
@@ -236,12 +239,13 @@ def _frames(error: BaseException) -> tuple[Frame, ...]:
     told = [("", "") if at < plain else _statement(item) for at, item in enumerate(entries)]
     return tuple(
         Frame(
-            str(item.tb_frame.f_globals.get("__name__", "?")),
+            module := str(item.tb_frame.f_globals.get("__name__", "?")),
             item.tb_frame.f_code.co_qualname,
             item.tb_lineno,
             item.tb_frame.f_code.co_filename,
             *told[at],
             knows=at < MAX_KNOWING and is_known(item, error, told[at][0]),
+            project=ownership.is_project(module, item.tb_frame.f_code.co_filename),
         )
         for at, item in enumerate(entries)
     )
@@ -289,6 +293,7 @@ def _remote_frames(text: str) -> tuple[Frame, ...]:
             found["file"],
             failing(found["source"] or "", *_columns(found["marks"])),
             failing(found["source"] or ""),
+            project=ownership.is_project(module_of(found["file"]), found["file"]),
         )
         for found in _REMOTE_FRAME.finditer(last)
     )[-MAX_FRAMES:]
@@ -335,7 +340,21 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
     # When a native thread dies, all that Python tells of are others, which have done nothing.
     filled = [frames for died, frames in stacks if frames and (died or not cause)]
     frames = filled[0][::-1] if filled else _native_frames(faulthandler_text)
-    return Failure("death", cause, frames=tuple(frames), text=faulthandler_text[-MAX_TEXT:])
+    death = Failure("death", cause, frames=tuple(frames), text=faulthandler_text[-MAX_TEXT:])
+    in_suite = any(frame.file.endswith("/targets/pytest/suite.py") for frame in frames)
+    return with_project(death) if in_suite else death
+
+
+def with_project(failure: Failure) -> Failure:
+    """Return the failure of a suite with the project's frames marked, judged by their files."""
+    owns = ownership.Project().owns
+    frames = (dataclasses.replace(it, project=owns(it.module, it.file)) for it in failure.frames)
+    return dataclasses.replace(
+        failure,
+        frames=tuple(frames),
+        chain=tuple(map(with_project, failure.chain)),
+        members=tuple(map(with_project, failure.members)),
+    )
 
 
 def as_hang(death: Failure) -> Failure:

@@ -3,8 +3,9 @@
 A fingerprint says where a failure began, not what happened on the way: the error at the root of
 the chain, the module of the subject that it came from, and what that module was doing. How it was
 called, what was made of the error, line numbers, local names and values do not matter, and the
-name of the function only where the failing statement says too little. It is the same on every
-machine and on CPython 3.11 to 3.14, live and read from text. Pure; standard library only.
+name of the function only where the failing statement says too little or calls a library. It is the
+same on every machine and on CPython 3.11 to 3.14, live and read from text. See docs/crash-ids.md.
+Pure; standard library only.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
+    AWAITING,
     OURS,
     RAISER,
     Sieve,
@@ -28,7 +30,7 @@ from fuzzfarm.harness.failures.frames import (
     qualified_place,
     test_of,
 )
-from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.failures.origin import causes, links, origin, resolved, with_group_calls
 from fuzzfarm.harness.failures.statement import (
     first_choice,
     literal,
@@ -38,7 +40,7 @@ from fuzzfarm.harness.failures.statement import (
     surroundings,
 )
 
-VERSION = 7
+VERSION = 8
 """Changes whenever the same failure would get another fingerprint than before."""
 FORM = "v2"
 """What a fingerprint begins with: its parts are the same since the second version.
@@ -46,7 +48,8 @@ FORM = "v2"
 The fifth one leaves out in which of the farm's own modules a class is; the sixth names the function
 that a hang is in, whoever calls an assertion helper, and the check whose subject cannot read what
 it wrote. The seventh has the last name of a class, the file that does not compile, and of a
-condition only the operand that failed.
+condition only the operand that failed. The eighth names the function that called a failing library,
+and the one that raised an exception group whose members have no traceback.
 """
 TITLE_MESSAGE = 80
 """Characters of a message that go into a title."""
@@ -102,13 +105,19 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     `FORM`."""
     whole = resolved(failure)
     fifth = parts(failure, own, 5)
-    lines = [_line(parts(failure, own, 6)), _line(fifth)]
-    name = origin(whole, Sieve(whole, own)).type
+    lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
+    name = origin(whole, Sieve(whole, own, libraries=False)).type
     if name in _FORMER or name.startswith(OURS):
         then = _FORMER.get(name) or _type(name.removeprefix(OURS))
         lines.append(_line(dataclasses.replace(fifth, type=then)))
     now = fingerprint(failure, own)
     return tuple(line for line in dict.fromkeys(lines) if line != now)
+
+
+def coarser(failure: Failure, own: tuple[str, ...]) -> str:
+    """Return the line of version 7 if that differs. Other crashes may have had the same line."""
+    line = _line(parts(failure, own, 7))
+    return "" if line == fingerprint(failure, own) else line
 
 
 def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Parts:
@@ -123,8 +132,11 @@ def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Par
 def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts, str]:
     """The parts, and the test whose own statement failed: many tests have the same assertions."""
     failure, fifth = resolved(failure), version == 5
-    sieve = Sieve(failure, own, asserters=not fifth)
+    sieve = Sieve(failure, own, asserters=not fifth, libraries=version > 7)
     link = origin(failure, sieve)
+    whole = with_group_calls(failure, link)
+    if not sieve.names(link.frames) and sieve.calls_library(whole.frames):
+        link = whole  # a library has collected it in an exception group
     names = sieve.names(link.frames)
     found = Parts(link.kind, _type(link.type))
     if link.kind == "oracle":
@@ -141,9 +153,14 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
         return dataclasses.replace(found, place=place(caller)), ""
     if version > 6 and (file := _uncompiled(link)):
         return dataclasses.replace(found, place=file), ""
-    if not names:
-        return dataclasses.replace(found, place="-", detail=template(link.message)), ""
-    return _of_statement(found, link, names, sieve, version), test_of(names[-1])
+    if not names:  # the member of a group may never have been raised
+        raisers = sieve.names(whole.frames) if sieve.knows_code else []
+        there = place(raisers[-1]) if raisers else "-"
+        return dataclasses.replace(found, place=there, detail=template(link.message)), ""
+    found = _of_statement(found, link, names, sieve, version)
+    if sieve.calls_library(link.frames):  # different mistakes often call a library alike
+        found = dataclasses.replace(found, place=place(names[-1]))
+    return found, test_of(names[-1])
 
 
 def _uncompiled(link: Failure) -> str:
@@ -241,6 +258,8 @@ def _endless(link: Failure, sieve: Sieve) -> Frame | None:
     """The call that a hang is in, as the watch saw it. None: nobody looked, or it is a recursion,
     whose functions inputs mix as they like."""
     _, said, function = link.message.rpartition(ENDLESS_IN)
+    if function.startswith("selectors.") and any(it.module == AWAITING for it in link.frames):
+        return next(reversed(sieve.names(link.frames)), None)  # the coroutine that waits
     name = function.rpartition(".")[2]
     inner = [at for at, frame in enumerate(link.frames) if said and bare(frame) == name]
     names = sieve.names(link.frames[: inner[-1] + 1]) if inner else []
@@ -287,6 +306,7 @@ def crash_id(target: str, package: str, fingerprint: str) -> str:
 def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     """The call of the subject's that a person should look at; None: none is known."""
     sieve = Sieve(failure, own)
+    failure = _shown(failure, sieve)
     names = sieve.names(failure.frames)
     if failure.kind == "hang":
         return _endless(failure, sieve) or next(iter(names), None)  # the way into a hang stays
@@ -302,16 +322,28 @@ def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     return call
 
 
+def _shown(failure: Failure, sieve: Sieve) -> Failure:
+    """Return the error to show: the failure itself, or for a group the cause that names it."""
+    if not failure.members:
+        return failure
+    first = origin(failure, sieve)
+    inside = list(causes(failure))
+    named = (it for it in inside if any(link is first for link in links(it)))
+    cause = next(named, inside[0])
+    return cause if sieve.names(cause.frames) else with_group_calls(failure, cause)
+
+
 def title(failure: Failure, own: tuple[str, ...]) -> str:
     """Title of one line, as a person would write it: what, where, the message's first characters.
 
     >>> title(Failure("death", "SIGSEGV", frames=(Frame("native", "load", 3),)), ("native",))
     'SIGSEGV in native.load'
     """
+    call = blamed(failure, own)
+    failure = _shown(failure, Sieve(failure, own))
     message = failure.message
     if failure.kind == "hang":
         message = message.partition(ENDLESS_IN)[0]
-    call = blamed(failure, own)
     there = f" in {qualified_place(call)}" if call else ""
     if failure.kind == "oracle":
         head = f"{failure.about}{there}"

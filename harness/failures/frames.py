@@ -1,17 +1,19 @@
 """Which calls of a failure may name it, and why the others do not.
 
 The subject's own modules where they are known; in a text, where they are not, the code that is
-neither standard library nor machinery nor the script or test that drives it. Pure.
+neither standard library nor machinery nor the script or test that drives it. In a Hypothesis suite,
+an installed library names a failure only if no call of the project took part. Pure.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import re
-import sys
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, is_standard
 from fuzzfarm.harness.failures.statement import (
     asserts_truth,
     forwards,
@@ -25,6 +27,7 @@ RAISER = "raises for its caller"
 ASSERTER = "asserts for its caller"
 RUNNER = "test runner"
 LIBRARY = "standard library"
+INSTALLED = "installed library"
 DRIVER = "drives the subject"
 
 MAX_HELPERS = 3
@@ -32,6 +35,9 @@ MAX_HELPERS = 3
 OURS = "fuzzfarm."
 """Begins the module of each frame that is the farm's own."""
 _CHECKS = f"{OURS}targets."
+AWAITING = f"{_CHECKS}awaiting"
+"""The module that calls every check, and awaits an asynchronous one."""
+_NO_CHECKS = (f"{_CHECKS}oracles", AWAITING, f"{_CHECKS}event_loop")
 _CHILD = re.compile(r"(^|[/\\])fuzzfarm[/\\]harness[/\\]")
 _RUNNERS = frozenset(
     ("atheris", "hypothesis", "pytest", "_pytest", "pluggy", "pytest_timeout", "xdist", "nose")
@@ -44,18 +50,7 @@ _OTHERS_CODE = """
 """
 _CARRIERS = frozenset(_OTHERS_CODE.split())
 """Run what they are given, so that they name a crash only where nothing else does."""
-# The standard library of all supported versions: a name must not depend on who looks.
-_OTHER_STDLIB = """
-    _android_support _apple_support _ast_unparse _colorize _opcode_metadata _py_warnings _pyrepl
-    aifc annotationlib asynchat asyncore audioop cgi cgitb chunk compression crypt distutils
-    imghdr imp lib2to3 mailcap msilib nis nntplib ossaudiodev pathlib pipes smtpd sndhdr spwd
-    string sunau telnetlib uu xdrlib
-"""
-_STDLIB = frozenset(sys.stdlib_module_names) | frozenset(_OTHER_STDLIB.split())
-_LIBRARY = re.compile(r"(?i)(^|[/\\])(python-?\d[\d.]*t?(\.zip)?|lib)[/\\]|^<frozen ")
-_PACKAGES = re.compile(r"[/\\](site|dist)-packages[/\\]")
 _MADE = re.compile(r"<(?!frozen ).*>$")
-_TEST = re.compile(r"(?i)(^|[/\\])(test_[^/\\]*|[^/\\]*_test|conftest)\.py$")
 _WRAPPER = re.compile(
     r"_*(\w+_)?(wrapper|wrapped|decorated|decorator)(_\w+)?|_*(inner|wrap)(_?f(n|unc|unction)?)?_*"
 )
@@ -78,13 +73,24 @@ class Step:
 class Sieve:
     """Tells for all links of one failure which of their calls may name it."""
 
-    def __init__(self, failure: Failure, own: tuple[str, ...], *, asserters: bool = True) -> None:
+    def __init__(
+        self,
+        failure: Failure,
+        own: tuple[str, ...],
+        *,
+        asserters: bool = True,
+        libraries: bool = True,
+    ) -> None:
+        """Sort the calls of a failure. Older fingerprints switch off the rules that they lacked."""
         self._own = own
         self._asserters = asserters
+        self._libraries = libraries
+        self._has_project = False
         self._drivers = frozenset[str]()
         links = list(_all_links(failure))
         self._drivers = frozenset(file for link in links for file in self._driving(link.frames))
         frames = self._frames = [frame for link in links for frame in link.frames]
+        self._has_project = libraries and any(f.project and not self._foreign(f, 2) for f in frames)
         tiers = 1 if failure.kind == "oracle" and own else 4 if own else 5
         self._tier = next(
             (tier for tier in range(tiers) if any(self._foreign(f, tier) == "" for f in frames)),
@@ -95,6 +101,11 @@ class Sieve:
     def is_strict(self) -> bool:
         """Whether what names the failure is the subject's, or may well be."""
         return self._tier <= 1 and any(not self._foreign(f, self._tier) for f in self._frames)
+
+    @property
+    def knows_code(self) -> bool:
+        """Whether the code under test is known, so that any other code is a library."""
+        return self._libraries and (self._has_project or self._tier == 0)
 
     def steps(self, frames: Sequence[Frame]) -> list[Step]:
         """Every call, outermost first; all that pass a call on are kept if nothing else is."""
@@ -114,6 +125,21 @@ class Sieve:
         """Whether the subject called other code that failed, as tests do that of unittest."""
         return bool(frames) and not self.ours(frames[-1])
 
+    def calls_library(self, frames: Sequence[Frame]) -> bool:
+        """Return whether the failure came out of a library that the code under test called."""
+        inside = list(itertools.takewhile(lambda frame: not self.ours(frame), reversed(frames)))
+        if not self.knows_code or len(inside) == len(frames):
+            return False
+        # Instrumentation and imports add calls that the replay of the same input does not have.
+        called = (it for it in reversed(inside) if not it.module.startswith((OURS, "importlib")))
+        frame = next((it for it in called if not _MADE.search(it.file)), None)
+        if frame is None:
+            return False
+        if self._has_project:
+            return self._foreign(frame, 2) in (INSTALLED, LIBRARY)
+        packages = {prefix.partition(".")[0] for prefix in self._own}
+        return _is_installed(frame) and frame.module.partition(".")[0] not in packages
+
     def ours(self, frame: Frame) -> bool:
         """Whether the call is in the code that may name the failure."""
         return not self._foreign(frame, self._tier)
@@ -125,7 +151,7 @@ class Sieve:
         if tier == 0:
             return "not the subject's" if self._own else "not known to be the subject's"
         root = frame.module.partition(".")[0]
-        is_check = frame.module.startswith(_CHECKS) and frame.module != f"{_CHECKS}oracles"
+        is_check = frame.module.startswith(_CHECKS) and frame.module not in _NO_CHECKS
         if frame.module.startswith(OURS) and not is_check:
             return "the farm"
         # A child is started as `__main__`; in a text, it may be the program that failed.
@@ -135,6 +161,8 @@ class Sieve:
             return RUNNER
         if is_library(frame):
             return LIBRARY
+        if self._has_project and not frame.project and _is_installed(frame):
+            return INSTALLED
         if tier < 3 and is_check:
             return "check"
         if tier == 1 and _MADE.search(frame.file):
@@ -148,9 +176,9 @@ class Sieve:
     def _driving(self, frames: Sequence[Frame]) -> Iterator[str]:
         """The file of the script or test that the stack begins with."""
         first = next((frame for frame in frames if not self._foreign(frame, 3)), None)
-        if first is None or not first.file or _PACKAGES.search(first.file):
+        if first is None or not first.file or INSTALLED_FILE.search(first.file):
             return
-        if bare(first) == "<module>" or _TEST.search(first.file):
+        if bare(first) == "<module>" or TEST_FILE.search(first.file):
             yield first.file
 
 
@@ -161,10 +189,14 @@ def knows_subject(failure: Failure) -> bool:
 
 def is_library(frame: Frame) -> bool:
     """Whether the call is in the standard library, judged by where it lies if that is known."""
-    if frame.module.partition(".")[0] not in _STDLIB:
-        return False
+    return is_standard(frame.module, frame.file)
+
+
+def _is_installed(frame: Frame) -> bool:
+    """Return whether a call is in an installed package. Cython records only a relative path."""
     file = frame.file
-    return not file or bool(_LIBRARY.search(file) and not _PACKAGES.search(file))
+    is_compiled = file.endswith((".pyx", ".pxi", ".pxd")) and not file.startswith("/")
+    return is_compiled or bool(INSTALLED_FILE.search(file))
 
 
 def bare(frame: Frame) -> str:

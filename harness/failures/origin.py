@@ -44,6 +44,34 @@ def origin(failure: Failure, sieve: Sieve) -> Failure:
     return _furthest(failure, sieve)
 
 
+def with_group_calls(failure: Failure, member: Failure) -> Failure:
+    """Return a member of an exception group with the calls that led to its groups before its own.
+
+    A member's traceback begins where it was caught. Any other link is returned as it is.
+    """
+    groups = _groups_around(failure, member) or []
+    outer = [frame for group in groups for frame in group.frames]
+    return dataclasses.replace(member, frames=(*outer, *member.frames)) if outer else member
+
+
+def causes(failure: Failure) -> Iterator[Failure]:
+    """Yield the errors inside a failure's exception groups, at any depth, without the groups."""
+    group = next((link for link in (failure, *failure.chain) if link.members), None)
+    for member in group.members if group else ():
+        yield from causes(member) if member.members else (member,)
+
+
+def _groups_around(failure: Failure, wanted: Failure) -> list[Failure] | None:
+    """Return the groups that contain a link, outermost first; None if the failure lacks it."""
+    for link in (failure, *failure.chain):
+        if link is wanted:
+            return []
+        for member in link.members:
+            if (inner := _groups_around(member, wanted)) is not None:
+                return [link, *inner]
+    return None
+
+
 def _furthest(failure: Failure, sieve: Sieve) -> Failure:
     best = outer = failure
     for link in (failure, *failure.chain):

@@ -112,6 +112,7 @@ class CrashTold(NamedTuple):
     `place` is `file:line` of the subject's code that failed, `code` that line. `whose` is the
     package that the code belongs to; empty where it is the target's own. `input` are lines: a
     literal of the bytes, or what a test case does. `behind` are inputs that have to run before it.
+    `test` names the Hypothesis test that failed. `causes` are the errors in its exception groups.
     """
 
     crash: str
@@ -123,6 +124,8 @@ class CrashTold(NamedTuple):
     size_bytes: int
     replay: str
     behind: tuple[str, ...] = ()
+    test: str = ""
+    causes: tuple[str, ...] = ()
 
 
 class WorkerDied(NamedTuple):

@@ -8,17 +8,22 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.fingerprint import blamed
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import blamed, title
+from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets import rows
-from fuzzfarm.targets.kinds import OfBytes
+from fuzzfarm.targets.kinds import OfBytes, Tests
 from fuzzfarm.targets.masking import hidden
+from fuzzfarm.targets.pytest.stored import test_of
 
 MOST_LETTERS: Final = 70
 """Letters of an input, or of a line of code, that are shown."""
 MOST_LINES: Final = 12
 """Lines of a test case that are shown, the last ones."""
+MOST_CAUSES: Final = 8
+"""The number of errors inside an exception group that are shown."""
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
@@ -38,7 +43,29 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         size_bytes=len(crash.data),
         replay=crash.replay + suffix,
         behind=_before(crash, isinstance(job.selected.check, OfBytes)),
+        test=_test(crash, job),
+        causes=_causes(example.failure, example.own),
     )
+
+
+def _test(crash: Crash, job: Job) -> str:
+    """Return the name of the Hypothesis test that failed; empty for a check of bytes."""
+    selected = job.selected
+    if isinstance(selected.check, Tests):
+        return test_of(rows.split(crash.example.shown)[-1]) or ""
+    return "" if isinstance(selected.check, OfBytes) else crash.example.selection.partition("@")[0]
+
+
+def _causes(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
+    """Return a line for each distinct error inside the failure's exception groups."""
+    found = list(dict.fromkeys(_cause(failure, cause, own) for cause in causes(failure)))
+    more = [f"and {len(found) - MOST_CAUSES} more"] if len(found) > MOST_CAUSES else []
+    return (*found[:MOST_CAUSES], *more)
+
+
+def _cause(failure: Failure, cause: Failure, own: tuple[str, ...]) -> str:
+    """Return the title that the failure would have if this cause were all that its groups hold."""
+    return title(with_group_calls(failure, cause), own)
 
 
 def preview(data: bytes) -> str:
@@ -90,15 +117,17 @@ def _cut(text: str) -> str:
 def lines(found: CrashTold, state: str) -> Sequence[str]:
     """The crash in a few lines, none longer than it has to be."""
     size = f"{found.size_bytes:,} byte" + ("" if found.size_bytes == 1 else "s")
-    what = [f"{found.crash}  {state}", f"  {found.title}"]
+    what = [f"{found.crash}  {state}", *(f"  {line}" for line in (found.test, found.title) if line)]
     if found.place:
         what.append(f"  {found.place}" + (f": {found.code}" if found.code else ""))
+    if found.causes not in ((), (found.title,)):
+        what += ["  in its exception group:", *(f"    {line}" for line in found.causes)]
     if found.whose:
         what.append(f"  a bug of {found.whose}: your installation is fine")
     if len(found.input) == 1:
         what.append(f"  input of {size}: {found.input[0]}")
     elif found.input:
-        what += ["  test case:", *(f"    {line}" for line in found.input)]
+        what += ["  test case:", *(f"    {line}" for line in found.input if line != found.test)]
     if found.behind:
         what += ["  behind, in the same process:", *(f"    {line}" for line in found.behind)]
     return [*what, f"  {found.replay}"]

@@ -34,6 +34,7 @@ _HELP: Final = {
     "hang": "The subject used all the CPU time that one input may take.",
     "memory": "The subject used all the memory that one input may take.",
     "death": "The process ended natively, which is often a fault in memory safety.",
+    "leak": "Memory, file descriptors or threads grow with the number of executions.",
 }
 
 

@@ -14,7 +14,7 @@ from fuzzfarm.triage.github.tally import Tally
 from fuzzfarm.triage.github.threads import Comment, Thread, View, ids, place
 
 DAY_S = 24 * 3600.0
-SEVERITY = ("death", "memory", "hang", "oracle", "exception")
+SEVERITY = ("death", "memory", "leak", "hang", "oracle", "exception")
 """Kinds of crashes, worst first: under the cap these are filed first, of one kind the oldest."""
 
 
