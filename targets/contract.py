@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets import (
+    awaiting,
     cpu_time,
     dictionaries,
     hypotheses,
@@ -97,11 +98,15 @@ def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
         except (FarmError, InvalidSpecifier) as refused:
             yield f"{found.name}@{name}: {refused}"
             continue
-        problem, error, made = _called(f"{found.name}@{name}: adapter", make)
+        problem, error, made = _called(f"{found.name}@{name}: adapter", _awaited(make))
         if error is None:
             adapted[name] = made
         else:
             yield problem
+
+
+def _awaited(make: Callable[[], Any]) -> Callable[[], Any]:
+    return lambda: awaiting.made(make())
 
 
 def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
@@ -120,7 +125,7 @@ def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
                     yield from _of_choices(found, check, f"{where}@{subject}", adapted[subject])
             continue
         try:
-            call = registry.load(check.check, where)
+            call = awaiting.checking(registry.load(check.check, where), f"{where}: {check.check}")
         except FarmError as refused:
             yield str(refused)
             continue

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
+from fuzzfarm.targets import awaiting
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Machine, Property
 from fuzzfarm.targets.registry import load
@@ -28,11 +29,13 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
         from hypothesis.stateful import get_state_machine_test
 
         make = cast("Callable[[Any], Any]", load(check.machine, where))
-        machine = _made(lambda: make(subject), where, check.machine)
+        machine = _made(lambda: awaiting.made(make(subject)), where, check.machine)
+        _made(lambda: awaiting.await_steps(machine, where), where, check.machine)
         chosen = settings(stateful_step_count=check.steps, **terms)
         return get_state_machine_test(machine, settings=chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
     run = cast("Callable[[Any, Any], object]", load(check.check, where))
+    run = awaiting.checking(run, f"{where}: {check.check}")
 
     @settings(**terms)
     @given(_made(strategy, where, check.strategy))

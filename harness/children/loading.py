@@ -11,11 +11,12 @@ import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 
-from fuzzfarm.harness.children import bytecode, instrument, strays
+from fuzzfarm.harness.children import bytecode, forks, instrument, strays
 from fuzzfarm.harness.children.instrument import Rewrite
 from fuzzfarm.harness.children.patches import CALLS, Hooks
 from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.targets import faults, old_names, resource
+from fuzzfarm.harness.failures import ownership
+from fuzzfarm.targets import awaiting, faults, old_names, resource
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.kinds import (
     Check,
@@ -60,14 +61,21 @@ class Loaded:
 
 
 def load_job(
-    spec: Spec, *, instrumented: bool, rewrite: Rewrite | None = None, hooks: Hooks = CALLS
+    spec: Spec,
+    *,
+    instrumented: bool,
+    rewrite: Rewrite | None = None,
+    hooks: Hooks = CALLS,
+    on_project: Callable[[TestSuite], None] | None = None,
 ) -> Loaded:
     """Import in the right order: instrumentation, subject, check. `rewrite` changes the source of
-    what is instrumented; `hooks`: what it tells.
+    what is instrumented; `hooks`: what it tells. `on_project` is called with a suite once its root
+    is known, before any of the project's code is imported.
 
     FarmError when the check or the adapter cannot be loaded; MissingError when a package is absent.
     """
     old_names.serve()
+    forks.install()
     resource.steady = spec.steady
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = bytecode.folder()
@@ -81,45 +89,65 @@ def load_job(
     if instrumented:
         instrument.install(subject.instrument, rewrite, hooks)
     name = spec.package.rpartition(".")[2]
-    make = cast("Callable[..., Any]", load(subject.adapter, f"subject {spec.subject} of {name}"))
-    try:
-        adapter = make(chosen.argument) if subject.argument else make()
-    except FarmError:
-        raise
-    except ModuleNotFoundError as error:
-        raise MissingError(
-            f"subject {spec.subject} of {name} needs module {error.name}, which is not "
-            f"installed: pip install {subject.package or error.name}"
-        ) from error
-    except Exception as error:  # whatever the adapter raises, the user needs one line, not a trace
-        raise FarmError(
-            f"subject {spec.subject} of {name} cannot be made: "
-            f"{type(error).__name__}: {error}; see {subject.adapter}"
-        ) from error
-    strays.listen()
+    adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     inputs = inputs_of(check, subject)
     where = f"check {spec.check} of {name}"
     if isinstance(check, Tests):
         loaded = Loaded(check, subject, inputs, _never, adapter, None)
-        return _suite_of(loaded, instrumented, rewrite, hooks)
-    if not isinstance(check, OfBytes):
+        loaded = _suite_of(loaded, instrumented, rewrite, hooks, on_project)
+    elif isinstance(check, OfBytes):
+        run = cast("Callable[[bytes, Any], object]", load(check.check, where))
+        _must_take_two(run, f"{where}: {check.check}")
+        run = awaiting.checking(run, f"{where}: {check.check}")
+        mutate = cast("Mutate", load(inputs.mutate)) if inputs.mutate else None
+        loaded = Loaded(check, subject, inputs, run, adapter, mutate)
+    else:
         from fuzzfarm.harness.children.choices.cases import case_of
 
         case = case_of(check, adapter, where)
-        return Loaded(check, subject, inputs, case.run, adapter, None, case)
-    run = cast("Callable[[bytes, Any], object]", load(check.check, where))
-    _must_take_two(run, f"{where}: {check.check}")
-    mutate = cast("Mutate", load(inputs.mutate)) if inputs.mutate else None
-    return Loaded(check, subject, inputs, run, adapter, mutate)
+        loaded = Loaded(check, subject, inputs, case.run, adapter, None, case)
+    if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
+        strays.listen()  # again, since it may be a user's check that imports asyncio
+    forks.remember_handlers()
+    return loaded
 
 
-def _suite_of(loaded: Loaded, instrumented: bool, rewrite: Rewrite | None, hooks: Hooks) -> Loaded:
+def _adapter(subject: Subject, argument: str, where: str) -> Any:
+    """Return what the subject's adapter makes. Raise FarmError if it fails."""
+    make = cast("Callable[..., Any]", load(subject.adapter, where))
+    try:
+        adapter = awaiting.made(make(argument) if subject.argument else make())
+    except FarmError:
+        raise
+    except ModuleNotFoundError as error:
+        raise MissingError(
+            f"{where} needs module {error.name}, which is not installed: "
+            f"pip install {subject.package or error.name}"
+        ) from error
+    except Exception as error:  # whatever the adapter raises, the user needs one line, not a trace
+        raise FarmError(
+            f"{where} cannot be made: {type(error).__name__}: {error}; see {subject.adapter}"
+        ) from error
+    strays.listen()
+    return adapter
+
+
+def _suite_of(
+    loaded: Loaded,
+    instrumented: bool,
+    rewrite: Rewrite | None,
+    hooks: Hooks,
+    on_project: Callable[[TestSuite], None] | None,
+) -> Loaded:
     """The suite, collected; what it imports of its project is instrumented."""
     from fuzzfarm.harness.children.choices.suites import OfSuite
 
     suite: TestSuite = loaded.adapter
 
     def ready() -> None:
+        ownership.current = ownership.Project(str(suite.root), suite.installed())
+        if on_project is not None:
+            on_project(suite)
         if instrumented:
             instrument.install_project(suite.installed(), suite.is_own, rewrite, hooks)
 

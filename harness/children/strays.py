@@ -18,13 +18,28 @@ PATIENCE_S: Final = 1.0
 noted: Final[list[BaseException]] = []
 """Errors since the last look, oldest first."""
 
+_usual: Final[dict[tuple[Any, str], Any]] = {}
+"""The hooks that `listen` has replaced, by their owner and name."""
+
 
 def listen() -> None:
     """Note such errors from now on. asyncio tells of a task's only if the subject uses it."""
-    threading.excepthook = _of_thread
+    _replace(threading, "excepthook", _of_thread)
     loops: Any = sys.modules.get("asyncio.base_events")
     if loops is not None:
-        loops.BaseEventLoop.default_exception_handler = _of_task
+        _replace(loops.BaseEventLoop, "default_exception_handler", _of_task)
+
+
+def stop_listening() -> None:
+    """Have such errors printed again, in a process that the code under test has forked."""
+    for (owner, name), usual in _usual.items():
+        if getattr(owner, name) in (_of_thread, _of_task):
+            setattr(owner, name, usual)
+
+
+def _replace(owner: Any, name: str, hook: object) -> None:
+    _usual.setdefault((owner, name), getattr(owner, name))
+    setattr(owner, name, hook)
 
 
 def raise_first() -> None:

@@ -36,11 +36,17 @@ class Calls:
     check: str
     behind: bool = False
     """Whether the inputs of `BEFORE` have to run first."""
+    awaits: bool = False
+    """Whether the check or the adapter may be asynchronous (see `AWAITED`)."""
+
+    def call(self, expression: str) -> str:
+        """Return an expression for the result of a call, which is awaited if necessary."""
+        return f"awaited({expression})" if self.awaits else expression
 
     def run(self, subject: str) -> str:
         """The statements that run the check on `DATA` with the subject of that name."""
-        last = f"{self.check}(DATA, {subject})"
-        first = f"{self.check}(data, {subject})"
+        last = self.call(f"{self.check}(DATA, {subject})")
+        first = self.call(f"{self.check}(data, {subject})")
         return f"{_BEFORE.format(call=first)}\n{last}" if self.behind else last
 
 
@@ -81,7 +87,7 @@ def _main(kind: str, check: Check, calls: Calls) -> str:
         first, caught = _CAUGHT[kind]
         call = textwrap.indent(call, "    ")
         call = f"try:\n{call}\n{first}{_OTHER.format(caught=caught)}"
-    lines = [*calls.imports, f"subject = {calls.subject}"]
+    lines = [*calls.imports, f"subject = {calls.call(calls.subject)}"]
     if calls.imports:
         lines.insert(len(calls.imports), "")
     if kind in _LIMIT:
@@ -96,6 +102,16 @@ def _main(kind: str, check: Check, calls: Calls) -> str:
     )
 
 
+AWAITED_MODULES: Final = ["asyncio", "inspect"]
+AWAITED_NAMES: Final = ["LOOP", "awaited"]
+AWAITED: Final = (
+    "LOOP = asyncio.new_event_loop()",
+    '''\
+def awaited(result):
+    """Return a result, awaited if necessary. The adapter and the check share one event loop."""
+    return LOOP.run_until_complete(result) if inspect.isawaitable(result) else result''',
+)
+"""The top-level statements of a test whose check or adapter may be asynchronous."""
 _BEFORE: Final = """\
 for data in BEFORE:
     with contextlib.suppress(Exception):

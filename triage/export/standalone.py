@@ -17,6 +17,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.errors import FarmError
@@ -32,6 +33,8 @@ from fuzzfarm.triage.export.pieces import Import, is_standard
 from fuzzfarm.triage.export.reach import below
 
 _METER = "fuzzfarm.targets.resource"
+_LOOP = "fuzzfarm.targets.event_loop"
+_ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
 """What the importer of embedded modules needs."""
@@ -76,7 +79,9 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     modules += ["contextlib"] if before else []
     if apart.is_wanted(crash):
         modules += apart.modules(crash.kind)
-    reserved = frozenset({*constants, *modules, *apart.NAMES})
+    awaits = _may_be_asynchronous(case, closure)
+    modules += apart.AWAITED_MODULES if awaits else []
+    reserved = frozenset({*constants, *modules, *apart.NAMES, *apart.AWAITED_NAMES * awaits})
     metered = any(module.name == _METER for module in closure.modules)
     # The meter tells modules by their names, so they have to stay modules.
     plain = None if metered else layout.flat(closure, reserved)
@@ -89,11 +94,13 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     else:
         imports += [*plain[0], *_entries(case, closure)]
         code = [plain[1]] if plain[1] else []
+    calls = _calls(case, flat=plain is not None, metered=metered)
     own = [
         _docstring(case, closure),
         *([layout.import_lines(imports)] if imports else []),
         *(f"{name} = {value}" for name, value in constants.items()),
-        *_test(case, _calls(case, flat=plain is not None, metered=metered), others),
+        *(apart.AWAITED if awaits else ()),
+        *_test(case, dataclasses.replace(calls, awaits=awaits), others),
     ]
     last_part = ['if __name__ == "__main__":\n    main()'] if apart.is_wanted(crash) else []
     source = _joined([*own, *code, *last_part])
@@ -159,6 +166,20 @@ def _start(reference: str) -> tuple[str, str]:
     return module, path.partition(".")[0]
 
 
+def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
+    """Return whether the check or the adapter may return an awaitable. Neither is imported here."""
+    if case.found.built_in:
+        return False
+    frames = (frame for link in links(case.crash.example.failure) for frame in link.frames)
+    if any(frame.module.startswith((_LOOP, "asyncio.")) for frame in frames):
+        return True
+    if not all(closure.embeds(_start(one)[0]) for one in (case.check.check, case.subject.adapter)):
+        return True
+    users = (module for module in closure.modules if not below(module.name, FARM))
+    pieces = (piece for module in users for piece in module.pieces)
+    return any(_ASYNC.search(piece.text) for piece in pieces)
+
+
 def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
     """Imports of a check and an adapter that are not copied."""
     for reference in (case.check.check, case.subject.adapter):
@@ -187,8 +208,9 @@ def _test(case: _Case, calls: apart.Calls, others: Iterable[str]) -> list[str]:
     if apart.is_wanted(case.crash):
         test, *rest = apart.source(case.crash.kind, case.check, calls)
     else:
-        made = f"subject = {calls.subject}\n" if calls.behind else ""
-        call = made + calls.run("subject" if calls.behind else calls.subject)
+        subject = calls.call(calls.subject)
+        made = f"subject = {subject}\n" if calls.behind else ""
+        call = made + calls.run("subject" if calls.behind else subject)
         if calls.imports:
             inside = textwrap.indent("\n".join([*calls.imports, "", call]), "    ")
             call = f"with embedded():\n{inside}"
