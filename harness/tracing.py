@@ -14,11 +14,13 @@ import tempfile
 from collections.abc import Sequence
 from typing import Any
 
+from fuzzfarm.harness.children.trace import ANSWER
 from fuzzfarm.harness.early import variables
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.kinds import Tests
 from fuzzfarm.targets.own_folder import temporary_folder
 
 LIMIT_S = 1800.0
@@ -67,40 +69,47 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
     """
     done = lost = 0
     folder.mkdir(parents=True, exist_ok=True)
-    for number, start in enumerate(range(0, len(inputs), BATCH)):
-        batch = inputs[start : start + BATCH]
+    batches = [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
+    if isinstance(job.selected.check, Tests):
+        batches.insert(0, ())  # its explicit examples
+    for number, batch in enumerate(batches):
         with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
             try:
                 ran = _batch(job, batch, pathlib.Path(name), folder / f"coverage.{number}")
             except subprocess.TimeoutExpired:  # an input sleeps, which no CPU timer interrupts
-                ran = 0
-        done, lost = (done + ran, lost) if ran else (done, lost + 1)
+                ran = None
+        done, lost = (done, lost + 1) if ran is None else (done + ran, lost)
     return done, lost
 
 
 def _batch(
     job: Job, batch: Sequence[pathlib.Path], scratch: pathlib.Path, data: pathlib.Path
-) -> int:
+) -> int | None:
+    """Return how many inputs of a batch ran; None if they ended the process."""
     inputs = tuple(str(path.absolute()) for path in batch)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
     spec.write(scratch / "spec.json")
     command = [str(job.environment.python), "-P", "-m", "fuzzfarm.harness.children", "trace"]
+    # A confined child makes its own scratch folder. The paths of tests are relative to this one.
+    stays = spec.sandbox or isinstance(job.selected.check, Tests)
     ended = subprocess.run(
         [*command, str(scratch / "spec.json"), str(data.absolute())],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         env=variables(command[0]),
-        cwd=None if spec.sandbox else scratch,  # a confined child makes its own scratch folder
+        cwd=None if stays else scratch,
         timeout=LIMIT_S,
         process_group=0,
         check=False,
     )
     if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:
-        return 0
+        return None
     try:
-        said: dict[str, Any] = json.loads(ended.stdout.splitlines()[-1])
-    except (ValueError, IndexError):
+        said: dict[str, Any] = json.loads((scratch / ANSWER).read_bytes())
+    except (OSError, ValueError):
         text = ended.stderr.decode(errors="replace").strip()
+        if ended.returncode >= 0 and "Traceback" not in text:  # an input called `os._exit`
+            return None
         raise RuntimeError(f"{job.name}: the tracing child ended oddly: {text[-2000:]}") from None
     if "refused" in said:
         kind = MissingError if said["exit_code"] == MissingError.exit_code else FarmError
@@ -125,7 +134,7 @@ def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple
         tracer.combine(data, keep=True)
         record_file = scratch / "all.json"
         try:
-            tracer.json_report(outfile=str(record_file))
+            tracer.json_report(outfile=str(record_file), ignore_errors=True)
         except coverage.exceptions.NoDataError:
             return (Part("total", 0, 0, 0, 0),)
         if html is not None:

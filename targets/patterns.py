@@ -81,6 +81,8 @@ def names_in(texts: Iterable[str]) -> set[str] | None:
 def is_path(text: str) -> bool:
     """Whether a selection is the path of a file of tests, maybe with the name of one behind it."""
     path = text.partition("::")[0]
+    if "://" in path:  # the name of a job, such as pytest:tests@suite://test_x.py
+        return False
     return path.endswith(".py") or ("/" in path and "@" not in path and pathlib.Path(path).exists())
 
 

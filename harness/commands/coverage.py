@@ -5,10 +5,13 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
+import re
+import shlex
 
 import click
 
 from fuzzfarm.harness import completion, tracing
+from fuzzfarm.harness.commands.run import PYTEST, selected
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -18,22 +21,25 @@ from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import discover
 
 TRACER = "coverage>=7.4"
+_WORKER = re.compile(r"#\d+$")
+"""The end of a job's name that numbers its worker."""
+_PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
+MOST_LETTERS = 120
+"""The length of the longest name of a folder of pages."""
 
 
 @click.command("coverage")
 @click.argument(
-    "selections",
-    nargs=-1,
-    required=True,
-    metavar="SELECTION...",
-    shell_complete=completion.selections,
+    "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
+@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=PYTEST)
 @click.option("--html", type=pathlib.Path, help="Folder of pages (default <home>/coverage/...).")
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 @no_sandbox
 def command(
     selections: tuple[str, ...],
+    suites: tuple[str, ...],
     html: pathlib.Path | None,
     home: pathlib.Path | None,
     as_json: bool,
@@ -41,8 +47,10 @@ def command(
     """Run seeds and kept corpus once under coverage.py: lines and branches, as text and HTML.
 
     Inputs are those of the selected checks, in this home; run `fuzz run` first to have more than
-    the seeds.
+    the seeds. Selections are those of `fuzz run`. Hypothesis tests also run their explicit
+    examples, and the project's code is measured without the tests.
     """
+    selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
     jobs = _jobs(selections, store)
     name = selections[0] if len(selections) == 1 else "selections"
@@ -56,6 +64,8 @@ def command(
             inputs, lost = inputs + done, lost + died
             click.echo(f"{job.name}: {done:,} inputs", err=True)
         *files, total = tracing.combine(folders, pages)
+    if not inputs:
+        click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
     if lost:
         click.echo(f"{lost} batches ended their process, and count for nothing", err=True)
     if not files:
@@ -67,12 +77,19 @@ def command(
     return 0
 
 
+def _as_selection(text: str) -> str:
+    """Return the selection for a job or a test as a run prints it, and any other text as it is."""
+    if _PARAMETRIZED.fullmatch(text):  # its parameters may contain spaces and quotes
+        return f"pytest:tests@suite://{shlex.quote(text)}"
+    return _WORKER.sub("", text)
+
+
 def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
     """The selected jobs; a pinned version gets the tracer beside it."""
     registry = discover()
     jobs: list[Job] = []
     for text in selections:
-        with_ = (TRACER,) if "==" in text else ()
+        with_ = (TRACER,) if "==" in text and "://" not in text else ()
         made, missing = make_jobs([text], registry, store, with_, 1)
         for line in missing:
             click.echo(f"left out: {line}", err=True)
@@ -81,7 +98,8 @@ def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
 
 
 def _folder(selection: str) -> str:
-    return "".join(char if char.isalnum() or char in "-_.=" else "-" for char in selection)
+    name = "".join(char if char.isalnum() or char in "-_.=" else "-" for char in selection)
+    return name[-MOST_LETTERS:]
 
 
 def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) -> None:
@@ -108,8 +126,11 @@ def _share(some: int, all_: int) -> str:
 
 
 def _short(name: str) -> str:
-    """The path below `site-packages`, or below the rooms."""
+    """Return the path below `site-packages` or the working directory, or else its last parts."""
     for mark in ("site-packages/", "dist-packages/"):
         if mark in name:
             return name.rpartition(mark)[2]
-    return "/".join(pathlib.Path(name).parts[-3:])
+    path = pathlib.Path(name)
+    if path.is_relative_to(pathlib.Path.cwd()):
+        return str(path.relative_to(pathlib.Path.cwd()))
+    return "/".join(path.parts[-3:])
