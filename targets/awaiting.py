@@ -15,6 +15,8 @@ from typing import Any, Final
 from fuzzfarm.targets.errors import FarmError
 
 _LOOP: Final = "fuzzfarm.targets.event_loop"
+_PLAIN: Final = frozenset((bool, int, float, str, bytes, tuple, list, dict))
+"""The usual types of results. Asking whether one is awaitable would take a microsecond."""
 
 
 def checking(check: Callable[[Any, Any], object], where: str) -> Callable[[Any, Any], object]:
@@ -26,8 +28,8 @@ def checking(check: Callable[[Any, Any], object], where: str) -> Callable[[Any, 
 
     def run(value: Any, subject: Any) -> object:
         result = check(value, subject)
-        if result is None:
-            return None
+        if result is None or type(result) in _PLAIN:
+            return result
         if inspect.isawaitable(result):
             from fuzzfarm.targets import event_loop
 

@@ -14,7 +14,7 @@ import selectors
 import types
 import weakref
 from collections.abc import Awaitable, Callable, Iterator
-from typing import Any, Final
+from typing import Any, Final, cast
 
 CANCEL_S: Final = 0.1
 """The wall seconds that leftover tasks get to react to their cancellation."""
@@ -31,7 +31,7 @@ class _Loop(asyncio.SelectorEventLoop):
         super().__init__(selectors.PollSelector())
         self.pid = os.getpid()
         self.spared = weakref.WeakSet[asyncio.Task[Any]]()
-        """The tasks that are not cancelled: those of adapters, and those that were given up."""
+        """The tasks of adapters, which are not cancelled."""
         self._interruption: BaseException | None = None
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
@@ -137,8 +137,8 @@ def cancel_leftovers() -> None:
             tasks = _leftovers(loop)
     finally:
         timer.cancel()
-        for task in _leftovers(loop):
-            _give_up(loop, task)
+        if tasks := _leftovers(loop):
+            _give_up(loop, tasks)
 
 
 def _current() -> _Loop:
@@ -163,15 +163,17 @@ def _cancel(loop: _Loop, tasks: list[asyncio.Task[Any]], deadline: float) -> Non
     loop.run_until(lambda: loop.time() >= deadline or all(task.done() for task in tasks))
 
 
-def _give_up(loop: _Loop, task: asyncio.Task[Any]) -> None:
-    """End a task that ignores its cancellation, or whose wake-up an interruption has lost."""
-    loop.spared.add(task)
-    task.add_done_callback(_forget)
-    private: Any = task
-    private._log_destroy_pending = False
-    with contextlib.suppress(Exception):  # its clean-up may fail, since it cannot wait any more
-        private.get_coro().close()
-    task.cancel()  # the next step finds the coroutine closed, and ends the task
+def _give_up(loop: _Loop, tasks: list[asyncio.Task[Any]]) -> None:
+    """End tasks that ignore their cancellation, or whose wake-up an interruption has lost."""
+    for task in tasks:
+        task.add_done_callback(_forget)
+        with contextlib.suppress(Exception):  # its clean-up may fail, since it cannot wait any more
+            cast("Any", task.get_coro()).close()
+        task.cancel()  # its next step finds the coroutine closed, and ends the task
+    loop.stop()
+    loop.run_forever()  # one iteration
+    for task in tasks:
+        asyncio.Future.cancel(task)  # for those that have no next step
 
 
 def _forget(task: asyncio.Future[Any]) -> None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.children import confinement, last_input, limits
 from fuzzfarm.harness.children.loading import Loaded, load_job
 from fuzzfarm.harness.children.spec import Spec, read
-from fuzzfarm.harness.failures.ownership import Project
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Tests
 from fuzzfarm.targets.pytest.stored import stored, test_of
@@ -125,7 +125,7 @@ def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
     arcs = {
         file: measured.arcs(file) or []
         for file in measured.measured_files()
-        if pathlib.Path(file).name not in _SCRIPTS
+        if pathlib.Path(file).name not in _SCRIPTS and not _is_library(file, suite)
     }
     code = {file: found for file, found in arcs.items() if not project.is_test("", file)}
     kept = code if any(code.values()) else {file: found for file, found in arcs.items() if found}
@@ -133,6 +133,13 @@ def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
     data.add_arcs(kept)
     data.touch_files(kept)  # the modules that no test has imported
     data.write()
+
+
+def _is_library(file: str, suite: TestSuite) -> bool:
+    """Return whether a file belongs to another distribution that is installed below the project."""
+    *above, below = INSTALLED_FILE.split(file)
+    package = below.partition("/")[0].removesuffix(".py")
+    return bool(above) and package not in suite.installed()
 
 
 if __name__ == "__main__":

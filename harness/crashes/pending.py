@@ -44,7 +44,7 @@ def known(home: Home, ids: Sequence[str]) -> Crash | Problem | None:
     """Return the first of these crashes that is stored, with its pending facts."""
     # Pending facts are read first: those that vanish meanwhile are in the store by then.
     later = [crash for _, crash in _entries(home, ids[0])]
-    stored = next(filter(None, (read(home.crash(name)) for name in ids)), None)
+    stored = next((found for name in ids if (found := read(home.crash(name)))), None)
     if not isinstance(stored, Crash):
         return stored
     return functools.reduce(merge, (crash for crash in later if crash.id == stored.id), stored)

@@ -21,7 +21,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
-    AWAITING,
+    EVENT_LOOP,
     OURS,
     RAISER,
     Sieve,
@@ -258,8 +258,9 @@ def _endless(link: Failure, sieve: Sieve) -> Frame | None:
     """The call that a hang is in, as the watch saw it. None: nobody looked, or it is a recursion,
     whose functions inputs mix as they like."""
     _, said, function = link.message.rpartition(ENDLESS_IN)
-    if function.startswith("selectors.") and any(it.module == AWAITING for it in link.frames):
-        return next(reversed(sieve.names(link.frames)), None)  # the coroutine that waits
+    in_loop = function.startswith(("selectors.", "asyncio."))
+    if in_loop and any(frame.module == EVENT_LOOP for frame in link.frames):
+        return next(reversed(sieve.names(link.frames)), None)  # the coroutine that does not end
     name = function.rpartition(".")[2]
     inner = [at for at, frame in enumerate(link.frames) if said and bare(frame) == name]
     names = sieve.names(link.frames[: inner[-1] + 1]) if inner else []

@@ -35,9 +35,9 @@ MAX_HELPERS = 3
 OURS = "fuzzfarm."
 """Begins the module of each frame that is the farm's own."""
 _CHECKS = f"{OURS}targets."
-AWAITING = f"{_CHECKS}awaiting"
-"""The module that calls every check, and awaits an asynchronous one."""
-_NO_CHECKS = (f"{_CHECKS}oracles", AWAITING, f"{_CHECKS}event_loop")
+EVENT_LOOP = f"{_CHECKS}event_loop"
+"""The module that runs asynchronous checks."""
+_NO_CHECKS = (f"{_CHECKS}oracles", f"{_CHECKS}awaiting", EVENT_LOOP)
 _CHILD = re.compile(r"(^|[/\\])fuzzfarm[/\\]harness[/\\]")
 _RUNNERS = frozenset(
     ("atheris", "hypothesis", "pytest", "_pytest", "pluggy", "pytest_timeout", "xdist", "nose")

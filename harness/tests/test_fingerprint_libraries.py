@@ -8,6 +8,7 @@ import pytest
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_death, with_project
 from fuzzfarm.harness.failures.fingerprint import blamed, fingerprint, former, title
+from fuzzfarm.harness.failures.frames import EVENT_LOOP
 from fuzzfarm.harness.failures.ownership import Project
 
 INSTALLED = "/srv/venv/lib/python3.11/site-packages"
@@ -98,6 +99,13 @@ def test_the_location_of_a_group_is_that_of_its_cause() -> None:
     failure = in_suite(group("gather", error(call("task"))))
     assert blamed(failure, ()) == dataclasses.replace(call("task"), project=True)
     assert former(failure, ()) == ()
+
+
+def test_a_hang_in_the_event_loop_is_named_by_the_coroutine() -> None:
+    """The watch sees only asyncio while a coroutine waits."""
+    frames = (Frame(EVENT_LOOP, "run_step", 3), call("outer"), call("waits"))
+    hang = Failure("hang", "Hang", "no end, in selectors.PollSelector.select", frames=frames)
+    assert fingerprint(hang, ("shop",)) == "v2|hang|Hang|shop.waits"
 
 
 def test_a_fatal_signal_in_a_library_is_named_by_the_project() -> None:

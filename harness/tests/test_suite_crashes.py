@@ -18,6 +18,7 @@ from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Done, Farm
 
 STORED = pathlib.Path(__file__).parent / "data" / "version-7"
+CONFTEST = "import sys\nsys.path.append('site-packages')\nimport other\n"
 LIBRARY, GROUP, OWN = "crash-0dd514d4b02b", "crash-1881cb7d2129", "crash-3b5d5fc1748b"
 """The old IDs: of both misuses of a library, of an exception group, and of a division by zero."""
 
@@ -36,6 +37,9 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
     for name in ("stock.py", "test_stock.py"):
         shutil.copy(STORED / f"{name}.txt", project / name)
     (project / "unused.py").write_text("NAME = 1\n")
+    (project / "site-packages").mkdir()
+    (project / "site-packages" / "other.py").write_text("NAME = 1\n")
+    (project / "conftest.py").write_text(CONFTEST)
     (project / "pyproject.toml").write_text("[tool.fuzzfarm]\ntargets = []\n")
     (project / ".fuzzfarm" / "pytest").mkdir(parents=True)
     shutil.copy(STORED / "rulings.json", project / ".fuzzfarm" / "pytest")
@@ -99,6 +103,13 @@ def test_a_crash_that_keeps_the_old_id_is_not_taken_over(home: Home) -> None:
     assert direct.id == LIBRARY
     assert store.record(home, through_project)[1]
     assert store.load(home, LIBRARY) == direct
+
+
+def test_an_export_points_at_the_project(ran: tuple[Farm, Done]) -> None:
+    """SARIF has the line that the summary shows, and not the library's."""
+    (run,) = json.loads(ran[0].triage("export", "--format", "sarif").stdout)["runs"]
+    places = [result["locations"][0]["physicalLocation"] for result in run["results"]]
+    assert sorted(place["region"]["startLine"] for place in places) == [5, 9, 13, 17]
 
 
 def test_each_misuse_is_a_crash_that_the_old_ruling_accepts(ran: tuple[Farm, Done]) -> None:

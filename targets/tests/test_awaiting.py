@@ -130,6 +130,19 @@ def test_an_interruption_ends_the_execution_but_not_the_loop(check: Callable[[],
     assert not asyncio.all_tasks(loop)
 
 
+def test_a_task_whose_next_step_is_lost_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An interruption may land after the loop has taken a step from its queue."""
+    monkeypatch.setattr(event_loop, "CANCEL_S", 0.001)
+    tasks = []
+
+    async def check() -> None:
+        tasks.append(asyncio.create_task(asyncio.Event().wait()))
+        vars(asyncio.get_running_loop())["_ready"].pop()
+
+    run(check)
+    assert tasks[0].cancelled()
+
+
 def generator(*_: object) -> Iterator[None]:
     yield
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
 from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures.fingerprint import blamed
 from fuzzfarm.targets.patterns import parse
 from fuzzfarm.targets.registry import Registry
 
@@ -35,6 +36,8 @@ class Entry:
         """The innermost frame of the subject; else of anything; None without a stack."""
         failure, own = self.crash.example.failure, self.crash.example.own
         frames = [frame for link in (failure, *failure.chain) for frame in reversed(link.frames)]
+        if failure.members or any(frame.project for frame in frames):
+            return blamed(failure, own) or next(iter(frames), None)
         inside = [frame for frame in frames if _is_below(frame.module, own)]
         foreign = [frame for frame in frames if not _is_below(frame.module, ("fuzzfarm.harness",))]
         return next(iter([*inside, *foreign, *frames]), None)

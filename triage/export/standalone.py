@@ -17,6 +17,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.frames import EVENT_LOOP
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets import rows
@@ -33,7 +34,6 @@ from fuzzfarm.triage.export.pieces import Import, is_standard
 from fuzzfarm.triage.export.reach import below
 
 _METER = "fuzzfarm.targets.resource"
-_LOOP = "fuzzfarm.targets.event_loop"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
@@ -171,7 +171,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
     if case.found.built_in:
         return False
     frames = (frame for link in links(case.crash.example.failure) for frame in link.frames)
-    if any(frame.module.startswith((_LOOP, "asyncio.")) for frame in frames):
+    if any(frame.module.startswith((EVENT_LOOP, "asyncio.")) for frame in frames):
         return True
     if not all(closure.embeds(_start(one)[0]) for one in (case.check.check, case.subject.adapter)):
         return True
