@@ -105,11 +105,13 @@ def test_a_crash_that_keeps_the_old_id_is_not_taken_over(home: Home) -> None:
     assert store.load(home, LIBRARY) == direct
 
 
-def test_an_export_points_at_the_project(ran: tuple[Farm, Done]) -> None:
+def test_an_export_points_at_the_project(home: Home) -> None:
     """SARIF has the line that the summary shows, and not the library's."""
-    (run,) = json.loads(ran[0].triage("export", "--format", "sarif").stdout)["runs"]
+    done = Farm(home.root, home.root).triage("export", "--format", "sarif")
+    (run,) = json.loads(done.stdout)["runs"]
     places = [result["locations"][0]["physicalLocation"] for result in run["results"]]
-    assert sorted(place["region"]["startLine"] for place in places) == [5, 9, 13, 17]
+    files = [place["artifactLocation"]["uri"].rpartition("/")[2] for place in places]
+    assert files == ["stock.py"] * 3
 
 
 def test_each_misuse_is_a_crash_that_the_old_ruling_accepts(ran: tuple[Farm, Done]) -> None:
