@@ -35,6 +35,7 @@ _HELP: Final = {
     "memory": "The subject used all the memory that one input may take.",
     "leak": "The subject keeps more memory, file descriptors or threads with each execution.",
     "death": "The process ended natively, which is often a fault in memory safety.",
+    "leak": "Memory, file descriptors or threads grow with the number of executions.",
 }
 
 
