@@ -8,7 +8,7 @@ import operator
 import random
 import zlib
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, event, given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.children.choices import explore
@@ -101,3 +101,17 @@ def test_what_lies_behind_a_checksum_is_varied(monkeypatch) -> None:
     usual = bodies()
     monkeypatch.setattr(explore, "REPAIR_SUM", explore.REPAIR)
     assert usual > 1.3 * bodies() > 0
+
+
+def test_events_with_data_do_not_make_the_pool_grow_without_end(monkeypatch) -> None:
+    monkeypatch.setattr(explore, "MAX_EVENTS", 10)
+
+    @TERMS
+    @given(st.integers())
+    def reports_its_data(number: int) -> None:
+        event(str(number))
+
+    explorer = Explorer(of_test(reports_its_data), Feedback(), random.Random(1), lambda *_: None)
+    for _ in range(300):
+        explorer.step()
+    assert explorer.pool.features == 10

@@ -39,6 +39,9 @@ _LATEST: Final = 20
 STOP: Final = 0.15
 """How likely a machine stops after each step that no kept test case had."""
 _KEPT_OPERANDS: Final = 200
+MAX_EVENTS: Final = 1000
+"""Distinct events that count as features. A test that puts its data into `event()` would otherwise
+have every test case kept."""
 
 
 class Rarity:
@@ -101,6 +104,7 @@ class Explorer:
         self._data = ConjectureData.for_choices(())
         self._mutator = Mutator(self.pool, rng, words)
         self._states = States()
+        self._events: set[tuple[str, str]] = set()
         self._new = False
         """The latest execution showed something new."""
         self._spent = self._fresh = 0
@@ -180,7 +184,11 @@ class Explorer:
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)
         self._spent += _EACH + len(data.nodes)
         features: set[Feature] = {*self._feedback.branches()}
-        features.update((key, str(value)) for key, value in data.events.items())
+        for event in ((key, str(value)) for key, value in data.events.items()):
+            if len(self._events) < MAX_EVENTS:
+                self._events.add(event)
+            if event in self._events:
+                features.add(event)
         for label, value in data.target_observations.items():
             features.add((label, _bucket(value)))
             self._feedback.apart[label] = -value
