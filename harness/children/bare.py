@@ -8,35 +8,26 @@ it has without instrumentation, and its own one back.
 from __future__ import annotations
 
 import contextlib
-import importlib.machinery
-import types
 from collections.abc import Iterator
-from typing import Any
 
-from fuzzfarm.harness.children.versions import versions
+from fuzzfarm.harness.children.versions import Versions
 
 
 class Bare:
     """Functions of the instrumented modules below `prefixes`, looked up when first needed."""
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
-        self._prefixes = prefixes
-        self._pairs: list[tuple[Any, types.CodeType]] | None = None
+        self._versions = Versions(prefixes, lambda source: source.plain())
 
     @contextlib.contextmanager
     def __call__(self) -> Iterator[None]:
         """A context in which no coverage is collected."""
-        if self._pairs is None:
-            self._pairs = versions(self._prefixes, _plain)
-        before = [function.__code__ for function, _ in self._pairs]
-        for function, bare in self._pairs:
+        self._versions.update()
+        before = [(function, function.__code__) for function, _, _ in self._versions.found]
+        for function, _, bare in self._versions.found:
             function.__code__ = bare
         try:
             yield
         finally:
-            for (function, _), own in zip(self._pairs, before, strict=True):
+            for function, own in before:
                 function.__code__ = own
-
-
-def _plain(name: str, path: str) -> types.CodeType | None:
-    return importlib.machinery.SourceFileLoader(name, path).get_code(name)

@@ -9,13 +9,11 @@ that a seed gives the same run.
 
 from __future__ import annotations
 
-import sys
-import types
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.harness.children import counts
-from fuzzfarm.harness.children.instrument import Loader
-from fuzzfarm.harness.children.versions import versions
+from fuzzfarm.harness.children.variants import Source
+from fuzzfarm.harness.children.versions import Versions
 
 STRETCH: Final = 128
 """Executions between two decisions."""
@@ -58,9 +56,7 @@ class Compares:
     """Switches the functions of the modules below `prefixes`, which tell comparisons at first."""
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
-        self._prefixes = prefixes
-        self._codes: list[tuple[Any, types.CodeType, types.CodeType]] | None = None
-        """Each function with its code that tells them, and with that which does not."""
+        self._versions = Versions(prefixes, Source.quiet)
         self._tells = True
         self._pace = Pace()
         self._reached = 0
@@ -75,20 +71,14 @@ class Compares:
         if tells == self._tells or not self.prepare():
             return
         self._tells = tells
-        for function, full, quiet in self._codes or ():
-            function.__code__ = full if tells else quiet
+        for function, full, quiet in self._versions.found:
+            if function.__code__ is (quiet if tells else full):  # or the subject has replaced it
+                function.__code__ = full if tells else quiet
 
     def prepare(self) -> bool:
         """Load the other code, which may take seconds; returns whether it is there."""
-        if self._codes is None:
-            try:
-                found = versions(self._prefixes, _quiet)
-            except MemoryError:  # the subject holds all that it may have
-                return False
-            self._codes = [(function, function.__code__, quiet) for function, quiet in found]
+        try:
+            self._versions.update()
+        except MemoryError:  # the subject holds all that it may have
+            return False
         return True
-
-
-def _quiet(name: str, _path: str) -> types.CodeType | None:
-    loader = getattr(sys.modules[name], "__loader__", None)
-    return loader.quiet().get_code(loader.name) if isinstance(loader, Loader) else None

@@ -123,6 +123,20 @@ def write() -> None:
             group.counters[_ALL] = bytearray(hits)
 
 
+def save() -> dict[Branch, Any]:
+    """Return the counts of the current execution so far."""
+    return {branch: branch.hits for branch in (*_reached, *_found)}
+
+
+def restore(saved: dict[Branch, Any]) -> None:
+    """Forget what was counted since `save` returned these counts."""
+    for branch in _reached:
+        branch.hits = saved.get(branch, 0)
+    for branch in _found:
+        branch.hits = saved.get(branch, branch)
+    _found[:] = [branch for branch in _found if branch in saved]
+
+
 def reached() -> int:
     """Number of branches that executions have reached."""
     return len(_reached)

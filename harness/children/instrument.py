@@ -1,147 +1,167 @@
-"""Instruments exactly the modules that a subject names, by atheris' bytecode patching.
+"""Instruments the modules of a subject when they are imported.
 
 `atheris.instrument_imports` works on whole top-level packages, which would instrument the farm's
-own `targets` together with a reference subject; this finder goes by module prefix.
+own `targets` together with a reference subject; these finders go by module prefix or by file.
 """
 
 from __future__ import annotations
 
 import ast
-import functools
 import importlib.machinery
+import pathlib
 import sys
 import types
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Final
 
-from fuzzfarm.harness.children import monitor, patches
+from fuzzfarm.harness.children import late_imports, omissions
 from fuzzfarm.harness.children.patches import CALLS, Hooks
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.harness.children.variants import Source
 
-
-def _kept(code: types.CodeType, maker: str, hooks: Hooks) -> types.CodeType:
-    """The code of a module, whose branches are told to whoever asks for them."""
-    if not monitor.has_atheris():
-        return monitor.watched(code)
-    return patches.code_of(code.co_filename, lambda: code, [maker], hooks) or code
-
-
-def _uses_hypothesis(code: types.CodeType) -> bool:
-    """Whether a module imports it: thousands of other tests would cost time for nothing."""
-    return any(name.partition(".")[0] == "hypothesis" for name in code.co_names)
-
-
+COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
+FOREIGN: Final = "such code is loaded without its source or by another import hook"
 Rewrite = Callable[[bytes, str], ast.Module]
 """Function from source and path to what is compiled in its place."""
 
 
+def source_of(name: str, path: str, rewrite: Rewrite | None) -> Source:
+    """Return the description of the module in a source file."""
+    usual = importlib.machinery.SourceFileLoader(name, path)
+
+    def plain() -> types.CodeType:
+        # Python's own bytecode may be a second old, and `patches` would keep it for ever.
+        return usual.source_to_code(usual.get_data(path), path)
+
+    def rewritten() -> types.CodeType:
+        if rewrite is None:
+            return plain()
+        return compile(rewrite(usual.get_data(path), path), path, "exec", dont_inherit=True)
+
+    makers = () if rewrite is None else (rewrite.__code__.co_filename,)
+    return Source(name, path, plain, rewritten, makers)
+
+
 class Loader(importlib.machinery.SourceFileLoader):
-    """Loads source (or its cached bytecode) and patches the code object."""
+    """Loads a source file with instrumentation."""
 
     def __init__(self, name: str, path: str, rewrite: Rewrite | None, hooks: Hooks) -> None:
         super().__init__(name, path)
         self._rewrite = rewrite
         self._hooks = hooks
 
-    def path_stats(self, path: str) -> Mapping[str, Any]:
-        """OSError: no bytecode of Python's own is read, which is of the source as it is, and may be
-        a second old; `patches` keeps better."""
-        raise OSError(path)
+    def get_code(self, fullname: str) -> types.CodeType:
+        """Return the instrumented code of the module."""
+        path = self.get_filename(fullname)
+        return source_of(self.name, path, self._rewrite).instrument(self._hooks)
 
-    def source_to_code(  # type: ignore[override]  # its own has a private parameter
-        self, data: Any, path: Any, **terms: Any
-    ) -> types.CodeType:
-        """Compile the source as it is to be."""
-        if self._rewrite is not None:
-            data = self._rewrite(data, path)
-        code: types.CodeType = super().source_to_code(data, path, **terms)
-        return code
-
-    def get_code(self, fullname: str) -> types.CodeType | None:
-        """The code of a module with its hooks; None when it has no source."""
-        compile_ = functools.partial(super().get_code, fullname)
-        if monitor.has_atheris():
-            makers = [] if self._rewrite is None else [self._rewrite.__code__.co_filename]
-            path = self.get_filename(fullname)
-            return patches.code_of(path, compile_, makers, self._hooks)
-        code = compile_()
-        return None if code is None else monitor.watched(code)
-
-    def quiet(self) -> Loader:
-        """Loader of the same module, with the same branches, whose comparisons are not told."""
-        return Loader(self.name, self.path, self._rewrite, self._hooks._replace(compares=False))
+    @property
+    def exec_module(self) -> Callable[[types.ModuleType], None]:  # type: ignore[override]  # below
+        """The method that runs a module. As a property, it adds no frame to ordinary imports."""
+        return late_imports.observed(super().exec_module)
 
 
 class Finder:
-    """Finds the modules named by `prefixes` (and all below them) through the usual path finder."""
+    """Finds the modules named by `prefixes`, and all below them, for instrumentation."""
 
     def __init__(
         self, prefixes: Sequence[str], rewrite: Rewrite | None = None, hooks: Hooks = CALLS
     ) -> None:
-        self._prefixes = tuple(prefixes)
-        self._rewrite = rewrite
-        self._hooks = hooks
+        self.prefixes = tuple(prefixes)
+        self.rewrite = rewrite
+        self.hooks = hooks
+        self._searching: set[str] = set()
 
     def covers(self, name: str) -> bool:
-        """Whether a module is to be instrumented."""
-        return any(name == prefix or name.startswith(prefix + ".") for prefix in self._prefixes)
+        """Return whether a module is named by the prefixes."""
+        return any(name == prefix or name.startswith(prefix + ".") for prefix in self.prefixes)
 
-    def covers_as(self, other: Finder) -> bool:
-        """Whether it covers what another one does."""
-        return self._prefixes == other._prefixes
+    def wants(self, name: str, _path: str) -> bool:
+        """Return whether the module in this file is to be instrumented."""
+        return self.covers(name)
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: types.ModuleType | None = None
     ) -> importlib.machinery.ModuleSpec | None:
-        """The spec with a patching loader; None for what is not covered, or has no source."""
+        """Return the spec with a patching loader; None for other modules and without source."""
         if not self.covers(fullname):
             return None
-        spec: Any = importlib.machinery.PathFinder.find_spec(fullname, path, target)
-        if spec is None or type(spec.loader) is not importlib.machinery.SourceFileLoader:
+        spec = importlib.machinery.PathFinder.find_spec(fullname, path, target)
+        # An editable install may have a finder of its own.
+        return self._patching(spec or self._ask_others(fullname, path, target))
+
+    def _ask_others(
+        self, fullname: str, path: Sequence[str] | None, target: types.ModuleType | None
+    ) -> importlib.machinery.ModuleSpec | None:
+        """Return the spec that the finders after this one have for a module."""
+        if fullname in self._searching or self not in sys.meta_path:
             return None
-        spec.loader = Loader(spec.loader.name, spec.loader.path, self._rewrite, self._hooks)
-        found: importlib.machinery.ModuleSpec = spec
-        return found
+        self._searching.add(fullname)  # one of them may ask all finders again
+        try:
+            finders = sys.meta_path[sys.meta_path.index(self) + 1 :]
+            able = (finder for finder in finders if hasattr(finder, "find_spec"))
+            specs = (finder.find_spec(fullname, path, target) for finder in able)
+            return next((spec for spec in specs if spec is not None), None)
+        finally:
+            self._searching.discard(fullname)
+
+    def _patching(
+        self, spec: importlib.machinery.ModuleSpec | None
+    ) -> importlib.machinery.ModuleSpec | None:
+        if spec is None or not spec.has_location or not self.wants(spec.name, spec.origin or ""):
+            return None
+        loader: Any = spec.loader
+        if type(loader) is importlib.machinery.SourceFileLoader:
+            spec.loader = Loader(loader.name, loader.path, self.rewrite, self.hooks)
+        elif type(loader) is not Loader:
+            if late_imports.have_begun():  # earlier ones are reported once the subject is loaded
+                report_without_source(spec.name, spec.origin or "")
+            return None
+        return spec
 
 
-class ProjectFinder:
-    """Finds the modules of a project through whatever finder has them: those below `modules`, and
-    those whose file `is_own`."""
+class ProjectFinder(Finder):
+    """Finds the modules below `prefixes`, and those whose file `is_own`, through any finder."""
 
     def __init__(
         self,
-        modules: Sequence[str],
+        prefixes: Sequence[str],
         is_own: Callable[[str], bool],
         rewrite: Rewrite | None = None,
         hooks: Hooks = CALLS,
     ) -> None:
-        self._hooks = hooks
-        self._named = Finder(modules)
+        super().__init__(prefixes, rewrite, hooks)
         self._is_own = is_own
-        self._rewrite = rewrite
-        self._asked = False
+
+    def wants(self, name: str, path: str) -> bool:
+        """Return whether the module in this file belongs to the project or to its workspace."""
+        from fuzzfarm.targets.pytest.distribution import is_local_source
+
+        if name.partition(".")[0] == "fuzzfarm":
+            return False
+        return self.covers(name) or self._is_own(path) or is_local_source(path)
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: types.ModuleType | None = None
     ) -> importlib.machinery.ModuleSpec | None:
-        """The spec with a patching loader; None for what is not the project's, or has no source."""
-        if self._asked:
-            return None
-        self._asked = True  # what is asked below may ask all finders again
-        try:
-            place = sys.meta_path.index(self)
-            finders = sys.meta_path[place + 1 :]
-            specs = (finder.find_spec(fullname, path, target) for finder in finders)
-            spec: Any = next((spec for spec in specs if spec is not None), None)
-        finally:
-            self._asked = False
-        if spec is None or type(spec.loader) is not importlib.machinery.SourceFileLoader:
-            return None
-        if not (self._named.covers(fullname) or self._is_own(spec.loader.path)):
-            return None
-        spec.loader = Loader(spec.loader.name, spec.loader.path, self._rewrite, self._hooks)
-        found: importlib.machinery.ModuleSpec = spec
-        return found
+        """Return the spec with a patching loader; None for other modules and without source."""
+        return self._patching(self._ask_others(fullname, path, target))
+
+
+def report_without_source(name: str, path: str) -> None:
+    """Report a module of the subject whose code is out of reach."""
+    is_compiled = not path or path.endswith(tuple(importlib.machinery.EXTENSION_SUFFIXES))
+    omissions.report("module", [name], COMPILED if is_compiled else FOREIGN)
+
+
+def is_test(name: str, path: str) -> bool:
+    """Return whether a module looks like a test or a conftest.py."""
+    words = f"{name.replace('.', '_')}_{pathlib.PurePath(path).parent.name}".split("_")
+    return not {"test", "tests", "conftest"}.isdisjoint(words)
+
+
+def finders() -> Iterable[Finder]:
+    """Return the finders that are installed in this process."""
+    return [finder for finder in sys.meta_path if isinstance(finder, Finder)]
 
 
 def install_project(
@@ -150,34 +170,40 @@ def install_project(
     rewrite: Rewrite | None = None,
     hooks: Hooks = CALLS,
 ) -> None:
-    """Instrument a project and its tests when they are imported, behind pytest's own finder, which
-    rewrites assertions: what that loads is instrumented where it is executed."""
+    """Instrument a project, the other packages of its workspace and its tests at their import.
+
+    pytest's own finder comes first. It rewrites the assertions of tests and of packages that have a
+    plugin, so these are instrumented where pytest executes them.
+    """
     from _pytest.assertion import rewrite as rewriting
 
-    def execute(code: types.CodeType, namespace: dict[str, Any]) -> None:
-        watched = is_own(code.co_filename) and _uses_hypothesis(code)
-        exec(_kept(code, rewriting.__file__, hooks) if watched else code, namespace)
+    from fuzzfarm.targets.pytest.distribution import local_modules
 
-    theirs = [isinstance(finder, rewriting.AssertionRewritingHook) for finder in sys.meta_path]
-    finder = ProjectFinder(modules, is_own, rewrite, hooks)
+    finder = ProjectFinder((*modules, *local_modules()), is_own, rewrite, hooks)
+
+    def execute(code: types.CodeType, namespace: dict[str, Any]) -> None:
+        name, path = namespace["__name__"], code.co_filename
+        # Thousands of tests without Hypothesis would cost time for nothing.
+        if finder.wants(name, path) and (_uses_hypothesis(code) or not is_test(name, path)):
+            source = Source(name, path, lambda: code, lambda: code, (rewriting.__file__,))
+            late_imports.observed(lambda: exec(source.instrument(hooks), namespace))()
+        else:
+            exec(code, namespace)
+
+    theirs = [isinstance(other, rewriting.AssertionRewritingHook) for other in sys.meta_path]
     sys.meta_path.insert(theirs.index(True) + 1 if any(theirs) else 0, finder)
     module: Any = rewriting
     module.exec = execute
 
 
-def install(prefixes: Sequence[str], rewrite: Rewrite | None = None, hooks: Hooks = CALLS) -> None:
-    """Instrument these modules when they are imported; they must not be imported yet, unless they
-    were to be instrumented before. `hooks`: what they tell.
+def _uses_hypothesis(code: types.CodeType) -> bool:
+    return any(name.partition(".")[0] == "hypothesis" for name in code.co_names)
 
-    FarmError when one already is: its coverage would silently be missing.
+
+def install(prefixes: Sequence[str], rewrite: Rewrite | None = None, hooks: Hooks = CALLS) -> None:
+    """Instrument these modules when they are imported; `preloaded` handles those that already are.
+
+    `hooks` says what they report.
     """
-    finder = Finder(prefixes, rewrite, hooks)
-    if any(isinstance(other, Finder) and other.covers_as(finder) for other in sys.meta_path):
-        return
-    early = sorted(name for name in sys.modules if finder.covers(name))
-    if early:
-        raise FarmError(
-            f"cannot instrument {', '.join(early)}: imported before the subject; name only modules "
-            "of the subject in `instrument`"
-        )
-    sys.meta_path.insert(0, finder)
+    if not any(type(other) is Finder and other.prefixes == tuple(prefixes) for other in finders()):
+        sys.meta_path.insert(0, Finder(prefixes, rewrite, hooks))

@@ -14,10 +14,15 @@ from typing import Protocol
 from fuzzfarm.harness.children import (
     confinement,
     coverage,
+    exclusions,
+    late_imports,
     limits,
+    misspelled,
     monitor,
     omissions,
     patcher,
+    patience,
+    preloaded,
     start,
     words,
 )
@@ -25,11 +30,13 @@ from fuzzfarm.harness.children.bare import Bare
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.instrument import Rewrite
 from fuzzfarm.harness.children.loading import Loaded, load_job
-from fuzzfarm.harness.children.messages import Begun, Broke, Refused
+from fuzzfarm.harness.children.messages import Begun, Broke, Refused, Suspicious
 from fuzzfarm.harness.children.patches import CALLS, COUNTS, Hooks
 from fuzzfarm.harness.children.spec import Spec, read
+from fuzzfarm.harness.children.variants import sources
 from fuzzfarm.targets import cpu_time, remarks, vocabulary
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.registry import BUILT_IN
 
 BROKE = 70
 
@@ -53,6 +60,8 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     """Fuzz in this process, which ends with it; returns an exit code when fuzzing cannot be."""
     channel.say(Begun(os.getpid()))
     omissions.connect(channel)
+    patience.connect(channel)
+    expect_imports(spec)
     write_faults(spec)
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
@@ -79,16 +88,40 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """What the job calls, its subject instrumented; None when it was refused, which is said."""
     write_faults(spec)
     confinement.begin_loading(spec)
+    exclusions.configure(spec.uninstrumented, spec.folder)
     try:
         loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
     except FarmError as error:
+        if sources and not isinstance(error, MissingError):
+            channel.say(Suspicious())
         channel.say(Refused(str(error), error.exit_code))
         return None
-    modules = loaded.suite.modules() if loaded.suite else loaded.subject.instrument
+    preloaded.instrument_all()
+    misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
+    modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
     coverage.hear_landmarks()
     vocabulary.set_words(words.without_secrets(words.words_of(modules), spec.secrets))
-    cpu_time.bare = Bare(tuple(modules))
+    cpu_time.bare = Bare(modules)
     return loaded
+
+
+def _modules_of(is_own: Callable[[str], bool]) -> tuple[str, ...]:
+    """Return the imported modules of a project and of its workspace, including all tests."""
+    files = ((name, words.file_of(namespace)) for name, namespace in words.namespaces())
+    return tuple(name for name, file in files if name in sources or (file and is_own(file)))
+
+
+def expect_imports(spec: Spec) -> None:
+    """Add the words of the subject's modules that are imported from now on to the vocabulary."""
+    known = set(sources)
+
+    def learn() -> None:
+        new = sources.keys() - known
+        known.update(new)
+        found = words.without_secrets(words.best(words.words_in(new)), spec.secrets)
+        vocabulary.set_words(words.best({*vocabulary.words(), *found}))
+
+    late_imports.begin(learn)
 
 
 def hooks() -> Hooks:

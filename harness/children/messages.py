@@ -97,6 +97,16 @@ class LeftOut(NamedTuple):
     reason: str
 
 
+class Loading(NamedTuple):
+    """An execution is importing or compiling code, and may be silent for longer; or is done."""
+
+    is_active: bool
+
+
+class Suspicious(NamedTuple):
+    """The job is about to be refused, and instrumentation may be the cause."""
+
+
 class Measured(NamedTuple):
     """What the subject makes of stored inputs, by sha256 (see `ledger`), and files of the store
     whose content is not what their names say."""
@@ -154,6 +164,8 @@ Message = (
     | Sighting
     | Blocked
     | LeftOut
+    | Loading
+    | Suspicious
     | Measured
     | Test
     | Outcome

@@ -9,11 +9,13 @@ from typing import Any, Final, cast
 
 from fuzzfarm.harness.children import counts
 from fuzzfarm.harness.children.loading import Mutate
-from fuzzfarm.targets import drawing, twists
+from fuzzfarm.targets import drawing, twists, vocabulary
 from fuzzfarm.targets.errors import FarmError
 
 TWISTED: Final = 6
 """Calls for each of `ways`, of which one gives a twisted input."""
+LATE_WORD: Final = 13
+"""Calls of which one uses a word of a late import: about as many as use libFuzzer's dictionary."""
 PATIENCE: Final = 40
 """Inputs in a row that the target makes from nothing without a new branch, before that ends."""
 
@@ -50,6 +52,7 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
     draw = drawing.from_random(rng)
     library: Any = atheris  # `Fuzz` puts another `Mutate` into the module: look it up at each call
     sweep = Sweep()
+    late = _late_words()
 
     def choose(data: bytes, max_size: int, seed: int) -> bytes:
         if mutate is not None and sweep.is_due():
@@ -57,6 +60,9 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
             with contextlib.suppress(FarmError):  # a mutator that needs an input gets one below
                 if made := _checked(mutate, b"", max_size, rng):
                     return made
+        if late and seed % LATE_WORD == 0:
+            rng.seed(seed)
+            return _with_word(data, rng.choice(late), rng)[:max_size]
         way = seed % ways
         if seed % (ways * TWISTED) == 1:
             rng.seed(seed)
@@ -69,6 +75,24 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
         return cast(bytes, library.Mutate(made, max_size)) if way == 1 and made else made
 
     return choose
+
+
+def _late_words() -> list[bytes]:
+    """Return a list that receives the words which come after libFuzzer has read its dictionary."""
+    early = set(vocabulary.words())
+    late: list[bytes] = []
+
+    def update() -> None:
+        late[:] = [word for word in vocabulary.words() if word not in early]
+
+    vocabulary.listen(update)
+    return late
+
+
+def _with_word(data: bytes, word: bytes, rng: random.Random) -> bytes:
+    """Return the input with the word inserted or written over a part of it."""
+    at = rng.choice((0, len(data), rng.randint(0, len(data)), rng.randint(0, len(data))))
+    return data[:at] + word + data[at + rng.choice((0, len(word))) :]
 
 
 def _checked(mutate: Mutate, data: bytes, max_size: int, rng: random.Random) -> bytes:

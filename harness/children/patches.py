@@ -28,7 +28,7 @@ _FIRST: Final = 0x5A17_F02D_CAFE << 64
 _MOST: Final = 1 << 32
 """Numbers of so many places begin here, where no code has any of its own."""
 
-Compile = Callable[[], types.CodeType | None]
+Compile = Callable[[], types.CodeType]
 
 
 class Hooks(NamedTuple):
@@ -46,7 +46,7 @@ COUNTS: Final = Hooks(counts=True, compares=True)
 
 def code_of(
     path: str, compile_: Compile, makers: Iterable[str], hooks: Hooks = CALLS
-) -> types.CodeType | None:
+) -> types.CodeType:
     """The patched code of a source file: the kept one, or what `compile_` gives, patched and kept.
 
     `makers` are files whose code has a say in what becomes of the source.
@@ -57,13 +57,29 @@ def code_of(
             code = marshal.loads(kept.read_bytes())
             bytecode.used(kept)
             return _settled(code, path)
-    code = compile_()
-    if code is None:
-        return None
-    portable = _patched(code, hooks)
+    portable = _patched(compile_(), hooks)
     if kept is not None:
         bytecode.write(kept, marshal.dumps(portable))
     return _settled(portable, path)
+
+
+def uncached(code: types.CodeType, hooks: Hooks) -> types.CodeType:
+    """Return the patched code of a module, without keeping it."""
+    return _settled(_patched(code, hooks), code.co_filename)
+
+
+def can_patch(code: types.CodeType, hooks: Hooks) -> bool:
+    """Return whether atheris is able to patch the code."""
+    try:
+        _patched(code, hooks)
+    except Exception:  # atheris fails in many ways on code that Python accepts
+        return False
+    return True
+
+
+def renamed(code: types.CodeType, path: str) -> types.CodeType:
+    """Return the code, and all code within it, with another file name."""
+    return _with(code, lambda constant: constant, path)
 
 
 def _place(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | None:

@@ -5,7 +5,7 @@ the fork runs one input and ends. Requests are JSON lines on stdin (`job`, `chec
 `folder`, `limited`: whether memory is, `spare`: whether the outline has such steps), answers go to
 the channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
 subject that starts threads when imported cannot be forked: then this process runs one input itself
-and ends.
+and ends. With `Spec.probe` the subject is instrumented after all; see `probe`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,15 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TextIO
 
-from fuzzfarm.harness.children import confinement, last_input, limits, outlines, start, strays
+from fuzzfarm.harness.children import (
+    confinement,
+    last_input,
+    limits,
+    outlines,
+    patience,
+    start,
+    strays,
+)
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.keeper import let_go
 from fuzzfarm.harness.children.loading import Loaded, load_job
@@ -113,10 +121,16 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
 
     @functools.cache
     def load(check: str) -> Loaded:
-        loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
+        if spec.probe:
+            from fuzzfarm.harness.children import probe
+
+            loaded = probe.load(spec, channel) or os._exit(0)
+        else:
+            loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
         start.loaded()
         return loaded
 
+    patience.connect(channel)
     confinement.begin_loading(spec)
     load(spec.check)
     channel.say_ready()
@@ -126,7 +140,12 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         forks = threading.active_count() == 1
         pid = os.fork() if forks else 0
         if pid == 0:
-            _run_and_leave(spec, loaded, channel, request, forks)
+            run = functools.partial(_run_and_leave, spec, loaded, channel, request, forks)
+            if spec.probe:
+                from fuzzfarm.harness.children import probe
+
+                probe.run(spec, run)
+            run()
         channel.say(Begun(pid))
         _, status = os.waitpid(pid, 0)
         channel.say(Ended(os.waitstatus_to_exitcode(status)))

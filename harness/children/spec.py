@@ -61,6 +61,10 @@ class Spec:
     """Folders of the farm that this child writes to for later jobs, which it may fork."""
     secrets: tuple[str, ...] = ()
     """Names of the environment variables that hold secrets."""
+    uninstrumented: tuple[str, ...] = ()
+    """Modules and functions that run without instrumentation; see `exclusions`."""
+    probe: str = ""
+    """For a replay: the engine whose instrumentation it is to use. Empty: it uses none."""
 
     def write(self, path: pathlib.Path) -> None:
         """Store as JSON at `path`."""

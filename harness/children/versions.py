@@ -2,56 +2,64 @@
 
 from __future__ import annotations
 
-import collections
 import gc
-import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
+from fuzzfarm.harness.children import exclusions
 from fuzzfarm.harness.children.instrument import Finder
-
-Key = tuple[str, str, int]
-"""File, qualified name and first line of a code object; instrumentation keeps them."""
-Read = Callable[[str, str], types.CodeType | None]
-"""Function from the name and path of a module to its code."""
+from fuzzfarm.harness.children.variants import Source, sources
 
 
-def versions(prefixes: tuple[str, ...], read: Read) -> list[tuple[Any, types.CodeType]]:
-    """Functions of the imported modules below `prefixes`, each with the code that `read` has for
-    it."""
-    codes = _codes(Finder(prefixes), read)
-    gc.unfreeze()  # what is frozen is not among the collector's objects
+class Versions:
+    """The functions of the modules below `prefixes`, with the code that `read` has for them.
+
+    Only code that the farm made is exchanged. A function to which the subject has given code of its
+    own, as with `code.replace`, keeps that.
+    """
+
+    def __init__(self, prefixes: tuple[str, ...], read: Callable[[Source], types.CodeType]) -> None:
+        self._finder = Finder(prefixes)
+        self._read = read
+        self._done: set[str] = set()
+        self.found: list[tuple[Any, types.CodeType, types.CodeType]] = []
+        """Each function with the code that it had when it was found, and with the other code."""
+
+    def update(self) -> None:
+        """Add the functions of the modules that were imported since the last call."""
+        if len(self._done) == len(sources):
+            return
+        new = [source for name, source in [*sources.items()] if name not in self._done]
+        others: dict[int, types.CodeType] = {}
+        for source in new:
+            if source.codes and self._finder.covers(source.name):
+                others.update(self._others(source))
+        for function in all_functions() if others else ():
+            if (other := others.get(id(function.__code__))) is not None:
+                self.found.append((function, function.__code__, other))
+        self._done.update(source.name for source in new)
+
+    def _others(self, source: Source) -> dict[int, types.CodeType]:
+        """Map the address of each code object of a module to the other version of it."""
+        known = [*source.codes]
+        try:
+            whole = self._read(source)
+        except (OSError, SyntaxError, ValueError):  # the file was removed or edited meanwhile
+            return {}
+        return {
+            id(own): other
+            for code in known
+            for own, other in exclusions.pairs(code, whole)
+            if own.co_freevars == other.co_freevars and own != other
+        }
+
+
+def all_functions() -> list[Any]:
+    """Return all Python functions of this process."""
+    was_frozen = gc.get_freeze_count() > 0
+    gc.unfreeze()  # frozen objects are not among the collector's
     functions = [one for one in gc.get_objects() if type(one) is types.FunctionType]
-    gc.freeze()
-    pairs = []
-    for function in functions:
-        own = function.__code__
-        other = codes.get(_key(own))
-        if other is not None and len(other.co_freevars) == len(own.co_freevars):
-            pairs.append((function, other))
-    return pairs
-
-
-def _codes(finder: Finder, read: Read) -> dict[Key, types.CodeType]:
-    """All code of the modules, but for lambdas of one line that cannot be told apart."""
-    found: collections.defaultdict[Key, list[types.CodeType]] = collections.defaultdict(list)
-    for name, module in [*sys.modules.items()]:
-        path = getattr(module, "__file__", None)
-        if finder.covers(name) and path and path.endswith(".py"):
-            whole = read(name, path)
-            if whole is not None:
-                for code in _within(whole):
-                    found[_key(code)].append(code)
-    return {key: codes[0] for key, codes in found.items() if len(codes) == 1}
-
-
-def _within(code: types.CodeType) -> Iterator[types.CodeType]:
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            yield constant
-            yield from _within(constant)
-
-
-def _key(code: types.CodeType) -> Key:
-    return code.co_filename, code.co_qualname, code.co_firstlineno
+    if was_frozen:
+        gc.freeze()
+    return functions

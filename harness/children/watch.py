@@ -15,6 +15,8 @@ import signal
 from collections.abc import Callable, Iterable, Iterator
 from types import CodeType, FrameType
 
+from fuzzfarm.harness.children import preloaded
+from fuzzfarm.harness.children.patience import SILENCE_S, Patience
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
 
 TICK_S = 0.02
@@ -52,6 +54,7 @@ class Watch:
         self._ticks = 0
         self._raised = 0
         self._slowest = 0
+        self._patience = Patience()
         self._endless: list[FrameType] = []
         """Calls under test, outermost first, that were there at every look since half of the
         time."""
@@ -73,8 +76,8 @@ class Watch:
 
     def start(self) -> None:
         """Begin to look. SIGUSR1 makes the current execution a hang at once: it sleeps."""
-        signal.signal(signal.SIGVTALRM, self._tick)
-        signal.signal(signal.SIGUSR1, self._force)
+        signal.signal(signal.SIGVTALRM, preloaded.unobserved(self._tick))
+        signal.signal(signal.SIGUSR1, preloaded.unobserved(self._force))
         signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
 
     def _tick(self, _number: int, frame: FrameType | None) -> None:
@@ -89,6 +92,9 @@ class Watch:
             self._ticks = 0
             self._endless = []
             self._paths.clear()
+            self._patience.reset()
+            return
+        if self._patience.excuses(list(self._calls(frame)), TICK_S):
             return
         self._ticks += 1
         self._slowest = max(self._slowest, self._ticks)
@@ -106,13 +112,18 @@ class Watch:
             self._ticks, self._endless = 0, []
             self._paths.clear()
             self._raised += 1
+            self._patience.interrupt(list(self._calls(frame)))
             said = f"no end after {self._timeout_s:g} s of CPU time"
             raise Hang(f"{said}{ENDLESS_IN}{self._known[path]}")
 
     def _force(self, _number: int, frame: FrameType | None) -> None:
         if self._raised < SWALLOWED and self._under_test(frame):
-            self._raised += 1
             self._on_tick()  # a sign of life: the very next execution may sleep as well
+            calls = list(self._calls(frame))
+            if self._patience.excuses(calls, SILENCE_S):
+                return
+            self._raised += 1
+            self._patience.interrupt(calls)
             raise Hang(f"no end: it waits or sleeps{ENDLESS_IN}{_name_of(frame)}")
 
     def _see(self, frame: FrameType | None) -> None:

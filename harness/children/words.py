@@ -6,6 +6,7 @@ regular expressions, keys and items of their tables. Nobody has to write a dicti
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import inspect
@@ -27,18 +28,66 @@ MAX_TABLE = 5000
 _MESSAGE = re.compile(r"\s\S+\s")
 _LIKE_A_PATTERN = re.compile(r"\\[bdswBDSW]|\(\?|\[\^|[^\\]\)[*+?]")
 """What looks like a regular expression that is compiled elsewhere, as in a lexer's table."""
+_TABLES = (dict, list, tuple, set, frozenset)
+_WRAPPERS: dict[type, str] = {
+    staticmethod: "__func__",
+    classmethod: "__func__",
+    property: "fget",
+    functools.cached_property: "func",
+}
+"""Classes that wrap a function, each with the attribute that holds it."""
 
 
 def words_of(prefixes: Iterable[str]) -> tuple[bytes, ...]:
-    """Words of the modules with these prefixes that are imported, the shorter first."""
-    found: dict[bytes, None] = {}
-    for name, module in sorted(sys.modules.items()):
-        if any(name == prefix or name.startswith(f"{prefix}.") for prefix in prefixes):
-            for value in _of_namespace(vars(module), name, set()):
-                word = _word(value)
-                if word:
-                    found[word] = None
-    return tuple(sorted(found, key=lambda word: (len(word), word))[:MAX_WORDS])
+    """Return the words of the imported modules with these prefixes, the shorter first."""
+    below = tuple(f"{prefix}." for prefix in prefixes)
+    return best(words_in(name for name, _ in namespaces() if f"{name}.".startswith(below)))
+
+
+def words_in(modules: Iterable[str]) -> set[bytes]:
+    """Return the words of exactly these modules. None of their code is run to read them."""
+    found: set[bytes] = set()
+    for name in modules:
+        waiting: list[Mapping[Any, Any]] = [namespace_of(sys.modules.get(name))]
+        seen: set[int] = set()
+        for namespace in waiting:  # it grows by the classes that are found, to any depth
+            for key, value in list(namespace.items()):
+                if type(key) is not str or key.startswith("__") or id(value) in seen:
+                    continue
+                seen.add(id(value))
+                if issubclass(type(value), type):
+                    waiting += _of_class(value, name)
+                    continue
+                # Words are a bonus: deep nesting, or a table that a thread changes, loses a few.
+                with contextlib.suppress(Exception):
+                    found.update(filter(None, map(_word, _of_value(value, name))))
+    return found
+
+
+def best(words: Iterable[bytes]) -> tuple[bytes, ...]:
+    """Return as many of the words as are useful, the shorter first."""
+    return tuple(sorted(words, key=lambda word: (len(word), word))[:MAX_WORDS])
+
+
+def namespaces() -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield the name and the namespace of each imported module."""
+    for name, module in list(sys.modules.items()):
+        if type(name) is str:
+            yield name, namespace_of(module)
+
+
+def namespace_of(module: object) -> dict[str, Any]:
+    """Return the namespace of an entry of `sys.modules`, without waking a lazy module."""
+    if not issubclass(type(module), types.ModuleType):
+        return {}
+    namespace: dict[str, Any] = vars(types.ModuleType)["__dict__"].__get__(module)
+    return namespace or {}
+
+
+def file_of(namespace: dict[str, Any]) -> str:
+    """Return the file of the module with this namespace; empty if it has none."""
+    path = namespace.get("__file__")
+    return path if type(path) is str else ""
 
 
 def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tuple[bytes, ...]:
@@ -78,48 +127,45 @@ def _word(value: object) -> bytes:
     return b""
 
 
-def _of_namespace(names: Mapping[str, Any], module: str, seen: set[int]) -> Iterator[object]:
-    """Yield the words of a module or class. Each class is read once, as they may form cycles."""
-    for name, value in list(names.items()):
-        if name.startswith("__"):
-            continue
-        if not isinstance(value, type):
-            yield from _of_value(value, module)
-        elif value.__module__ == module and id(value) not in seen:
-            seen.add(id(value))
-            yield from _of_namespace(vars(value), module, seen)
+def _of_class(value: type, module: str) -> list[Mapping[str, Any]]:
+    """Return the namespace of a class if it is the module's own, without asking its metaclass."""
+    namespace = vars(type)["__dict__"].__get__(value)
+    owner = namespace.get("__module__")
+    return [namespace] if type(owner) is str and owner == module else []
 
 
-def _of_value(value: object, module: str) -> Iterator[object]:
-    """Words in one object of a module: a table, a pattern, a function."""
-    match value:
-        case str():
-            yield from _of_pattern(value, 0) if _LIKE_A_PATTERN.search(value) else (value,)
-        case bytes():
-            yield value
-        case re.Pattern():
-            yield from _of_pattern(value.pattern, value.flags)
-        case types.FunctionType():
-            # A test of Hypothesis keeps the function that it was made of.
-            test = getattr(getattr(value, "hypothesis", None), "inner_test", value)
-            if value.__module__ == module and isinstance(test, types.FunctionType):
-                yield from _of_code(test.__code__)
-        case staticmethod() | classmethod():
-            yield from _of_value(value.__func__, module)
-        case property():
-            yield from _of_value(value.fget, module)
-        case functools.cached_property():
-            yield from _of_value(value.func, module)
-        case dict() | list() | tuple() | set() | frozenset():
-            if len(value) <= MAX_TABLE:
-                yield from _of_table(value, module)
+def _of_value(value: Any, module: str) -> Iterator[object]:
+    """Yield the words in one object of a module: a table, a pattern, a function.
+
+    `isinstance` would ask a lazy proxy for its class, and a subclass may override any method.
+    """
+    kind = type(value)
+    if issubclass(kind, str):
+        text = str.__str__(value)
+        yield from _of_pattern(text, 0) if _LIKE_A_PATTERN.search(text) else (text,)
+    elif issubclass(kind, bytes):
+        yield bytes.__bytes__(value)
+    elif kind is re.Pattern:
+        yield from _of_pattern(value.pattern, value.flags)
+    elif kind is types.FunctionType:
+        # A test of Hypothesis keeps the function that it was made of.
+        test = getattr(getattr(value, "hypothesis", None), "inner_test", value)
+        if value.__module__ == module and type(test) is types.FunctionType:
+            yield from _of_code(test.__code__)
+    elif wrapper := next((one for one in _WRAPPERS if issubclass(kind, one)), None):
+        yield from _of_value(object.__getattribute__(value, _WRAPPERS[wrapper]), module)
+    elif table := next((one for one in _TABLES if issubclass(kind, one)), None):
+        yield from _of_table(value, table, module)
 
 
-def _of_table(table: Any, module: str) -> Iterator[object]:
-    items = [*table, *table.values()] if isinstance(table, dict) else list(table)
-    for item in items:
-        for part in item if isinstance(item, (tuple, frozenset)) else (item,):
-            if isinstance(part, (str, bytes, re.Pattern, types.FunctionType)):
+def _of_table(value: Any, table: Any, module: str) -> Iterator[object]:
+    """Yield the words in a value whose built-in base class is `table`."""
+    if table.__len__(value) > MAX_TABLE:
+        return
+    for item in [*table.__iter__(value), *(dict.values(value) if table is dict else ())]:
+        row: Any = next((one for one in (tuple, frozenset) if issubclass(type(item), one)), None)
+        for part in (item,) if row is None else row.__iter__(item):
+            if issubclass(type(part), (str, bytes, re.Pattern, types.FunctionType)):
                 yield from _of_value(part, module)
 
 

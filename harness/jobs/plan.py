@@ -36,6 +36,8 @@ class Job:
     """The engine that was asked for; None: the usual one of the check's kind."""
     home: pathlib.Path | None = None
     """The state directory, which the sandbox protects even inside a temporary folder."""
+    uninstrumented: tuple[str, ...] = ()
+    """Modules and functions that instrumentation was found to break during this run."""
 
     @property
     def engine(self) -> str:
@@ -100,6 +102,7 @@ class Job:
             folder=str(folder),
             sys_path=self.selected.found.sys_path,
             sandbox=self.sandbox(),
+            uninstrumented=self.uninstrumented,
         )
 
     def sandbox(self) -> str:

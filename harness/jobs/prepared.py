@@ -166,7 +166,7 @@ class Stock:
 
     def begin(self, job: Job) -> Begin:
         """What makes a worker for the job."""
-        subject = (subject_of(job), job.name if self._apart else "")
+        subject = (subject_of(job), job.name if self._apart else "", job.uninstrumented)
         python = str(job.environment.python)
 
         def begin(spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:

@@ -13,7 +13,8 @@ import signal
 import time
 
 from fuzzfarm.harness.children import messages, outlines
-from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Message, Refused
+from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Loading, Message, Refused
+from fuzzfarm.harness.children.patience import SILENCE_S
 from fuzzfarm.harness.children.replay import PROGRAM
 from fuzzfarm.harness.children.vigil import BEYOND_S
 from fuzzfarm.harness.children.watch import SWALLOWED
@@ -30,6 +31,7 @@ START_LIMIT_S = 60.0
 """Wall seconds that a process has to import what it needs."""
 GRACE_S = 3.0
 """Wall seconds beyond a check's own time-out before a silent replay counts as a hang."""
+_NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
 
 MAX_PROGRAM = 20_000
 """Characters of a test case that are shown."""
@@ -52,12 +54,16 @@ class Replayer:
     `folder`; those of an execution go with the next one.
     """
 
-    def __init__(self, job: Job, folder: pathlib.Path, *, steady: bool = False) -> None:
-        """`steady`: nothing is judged by a clock, but for hangs."""
+    def __init__(
+        self, job: Job, folder: pathlib.Path, *, steady: bool = False, instrumented: bool = False
+    ) -> None:
+        """`steady`: nothing is judged by a clock, but for hangs. `instrumented`: the subject is
+        loaded as in a worker of the job."""
         selected = job.selected
         self._is_given = bool(selected.subject.argument)
         self._python = job.environment.python
-        self._spec = dataclasses.replace(job.spec(folder), steady=steady)
+        probe = job.engine if instrumented else ""
+        self._spec = dataclasses.replace(job.spec(folder), steady=steady, probe=probe)
         self._own = selected.subject.instrument
         self.turn_to(job)
         self._worker: Worker | None = None
@@ -74,6 +80,9 @@ class Replayer:
         processor by then."""
         self._nudges: list[signal.Signals] = []
         self._outcome: Outcome | None = None
+        self._is_loading = False
+        self._loaded_s = 0.0
+        """CPU seconds that the execution had used when it last imported or compiled code."""
 
     def turn_to(self, job: Job) -> None:
         """Run later inputs through the check of this job, which has the same subject."""
@@ -93,6 +102,17 @@ class Replayer:
     def fds(self) -> tuple[int, ...]:
         """Descriptors to wait on."""
         return self._worker.fds if self._worker is not None else ()
+
+    def poll_loaded(self) -> bool | None:
+        """Return whether the child of `prepare` could load the job; None while it is at work."""
+        worker = self._worker
+        if worker is None:
+            return False
+        has_ended = worker.ended() is not None
+        if any(isinstance(message, messages.Ready) for message in worker.messages()):
+            return True
+        is_late = time.monotonic() - worker.heard_s - starved_s(worker.pid) > START_LIMIT_S
+        return False if has_ended or is_late else None
 
     def run(self, data: bytes) -> Outcome:
         """How `data` ended; FarmError or MissingError when it cannot be run."""
@@ -125,6 +145,7 @@ class Replayer:
         job = {"job": self._spec.job, "check": self._spec.check}
         worker.request({**request, **job, "spare": self._spare})
         self._pid, self._outcome = None, None
+        self._is_loading, self._loaded_s = False, 0.0
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
     def poll(self) -> Outcome | None:
@@ -219,7 +240,13 @@ class Replayer:
                 raise RuntimeError(f"the replay process broke:\n{text}")
             case Begun(pid=pid):
                 self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
-                self._nudges = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
+                self._nudges = [*_NUDGES]
+            case Loading(is_active=is_active):
+                self._is_loading = is_active
+                if self._pid is not None:
+                    self._began_s, self._starved_s = time.monotonic(), starved_s(self._pid)
+                    self._loaded_s = used_s(self._pid)
+                    self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
             case messages.Outcome(failure=dict(record), fingerprint=mark):
@@ -243,6 +270,7 @@ class Replayer:
         if self._pid is not None and self._is_deaf(self._pid):
             self._began_s, self._starved_s = -math.inf, 0.0  # no grace would help
         limit_s = START_LIMIT_S if self._pid is None else self._limit_s
+        limit_s += SILENCE_S if self._is_loading else 0.0
         passed_s = time.monotonic() - self._began_s
         if passed_s < limit_s:
             return
@@ -252,9 +280,9 @@ class Replayer:
         if self._pid is None:
             worker.kill()
         elif self._nudges:
-            self._began_s = time.monotonic() - self._limit_s + NUDGE_S
+            self._began_s = time.monotonic() - limit_s + NUDGE_S
             self._starved_s = without_s
-            if self._nudges[0] == signal.SIGUSR1 and used_s(self._pid) > self._deaf_s:
+            if self._nudges[0] == signal.SIGUSR1 and self._used_s(self._pid) > self._deaf_s:
                 self._nudges.pop(0)  # that wakes only who sleeps
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._pid, self._nudges.pop(0))
@@ -263,7 +291,12 @@ class Replayer:
         """Whether a fork with one input has computed for longer than its own watch would let it."""
         is_fork = self._worker is not None and pid != self._worker.pid
         is_unwarned = signal.SIGUSR1 in self._nudges and self._outcome is None
-        return is_fork and is_unwarned and self._is_single and used_s(pid) > self._deaf_s + BEYOND_S
+        is_watched = is_fork and is_unwarned and self._is_single and not self._is_loading
+        return is_watched and self._used_s(pid) > self._deaf_s + BEYOND_S
+
+    def _used_s(self, pid: int) -> float:
+        """Return the CPU seconds that count against the time limit of the execution."""
+        return used_s(pid) - self._loaded_s
 
     def _end_if_too_big(self, pid: int) -> None:
         """Address space is not limited in the second look, so what is really used has to be."""

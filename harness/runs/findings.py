@@ -109,6 +109,12 @@ class Findings:
         if known is not None and not known.settled:
             known.smallest_bytes = size_bytes + 1
 
+    def forget(self, job: Job, fingerprint: str) -> None:
+        """Drop a failure that instrumentation caused, so that the next such sighting is new."""
+        known = self._known.get((job.selected.name, fingerprint))
+        if known is not None and known.crash is None:
+            del self._known[job.selected.name, fingerprint]
+
     def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
         """Have inputs tried that failed once, though nobody saw them failing in this run: those
         that were kept for ever, and those of the home that were never tried on this code; the

@@ -17,13 +17,16 @@ from fuzzfarm.harness.children.messages import (
     Begun,
     Blocked,
     Died,
+    Loading,
     Message,
     Over,
     Progress,
     Ready,
     Refused,
+    Suspicious,
     Test,
 )
+from fuzzfarm.harness.children.patience import SILENCE_S
 from fuzzfarm.harness.early import ROOT
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs.plan import Job
@@ -131,6 +134,11 @@ class Running:
         self._apart = False
         """Whether the prepared process refused the job, which then begins in another one."""
         self._rate = (time.monotonic(), 0, 0.0)
+        self.is_suspicious = False
+        """Whether instrumentation may be the cause of its refusal."""
+        self._is_loading = False
+        self._repeated = 0
+        """Executions before it last began again, which do not count towards its limit."""
 
     @property
     def seeds_folder(self) -> pathlib.Path:
@@ -166,7 +174,7 @@ class Running:
             store="" if steady else str(self.corpus.folder),
             ledger="" if steady else str(self.corpus.claims.path(self.reader)),
             seeds=(str(self.seeds_folder),),
-            inputs=self.large_seeds if not self.started else (),
+            inputs=self.large_seeds if self._before == self._repeated else (),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._deadly),
@@ -180,6 +188,13 @@ class Running:
         self.ready, self._died, self.started = False, None, True
         self._asked_s = time.monotonic()
         self.worker = Worker(job.engine, job.environment.python, spec, begin=stock.begin(job))
+
+    def begin_again(self) -> None:
+        """End the worker and forget what it ran into; the next one has other exclusions."""
+        self.finish()
+        self._repeated = self._before = self.totals.executions
+        self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
+        self._deadly, self._known_hangs, self._stillborn = {}, (), 0
 
     def _found_folder(self) -> str:
         """Where the worker puts what it finds: in a steady run nobody takes it from there."""
@@ -219,9 +234,9 @@ class Running:
         """Executions after which the job is over, all of so many processes together."""
         executions = self._options.executions
         if executions is None or not self._options.steady:
-            return executions
+            return None if executions is None else executions + self._repeated
         dear = not isinstance(self.job.selected.check, OfBytes)
-        return -(-executions // (DEAR if dear else 1)) + self.stored * processes
+        return -(-executions // (DEAR if dear else 1)) + self.stored * processes + self._repeated
 
     def _next_seed(self) -> int:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
@@ -235,7 +250,7 @@ class Running:
             self._cover(found)
         rest = [message for said in worker.messages() for message in self._take(said)]
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
-        worker.nudge_if_silent(limit_s)
+        worker.nudge_if_silent(limit_s + SILENCE_S * self._is_loading)
         return rest
 
     def _take(self, message: Message) -> Iterator[Message]:
@@ -244,6 +259,11 @@ class Running:
             case Begun():
                 self.restarts += 1
                 self.tally.begin()
+                self._is_loading = False
+            case Loading(is_active=is_active):
+                self._is_loading = is_active
+            case Suspicious():
+                self.is_suspicious = True
             case Test():
                 self.tally.hear(message)
                 return
@@ -306,6 +326,7 @@ class Running:
             if self._stillborn >= (KILLED if cause_of(code) in EXTERNAL else STILLBORN):
                 log = worker.folder / "log.txt"
                 self.discard()
+                self.is_suspicious = cause_of(code) not in EXTERNAL
                 self.refused = (
                     f"{self.job.name}: its worker ends ({cause_of(code)}) before it is ready; "
                     f"see {log}",

@@ -14,6 +14,7 @@ However the round ends, every child is gone afterwards, and the last event is `R
 
 from __future__ import annotations
 
+import math
 import os
 import pathlib
 import select
@@ -32,12 +33,12 @@ from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.outcome import Broke
 from fuzzfarm.harness.runs import blocked
+from fuzzfarm.harness.runs.diagnoses import DiagnosingTrials
 from fuzzfarm.harness.runs.ending import cause_of
 from fuzzfarm.harness.runs.events import (
     Event,
     InputKept,
     JobReady,
-    JobRefused,
     JobStarted,
     Noticed,
     Progress,
@@ -50,9 +51,9 @@ from fuzzfarm.harness.runs.leaks import screened
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.remedies import Remedies
 from fuzzfarm.harness.runs.results import job_finished, run_finished
 from fuzzfarm.harness.runs.running import Death, Running
-from fuzzfarm.harness.runs.trials import Trials
 
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
 """What `Findings.suspect` takes."""
@@ -80,7 +81,7 @@ class Supervisor:
         self._jobs = places.jobs
         folder = home.run(options.run) / "trials"
         at_once = max(1, options.parallel // 2)
-        self._trials = Trials(folder, at_once, steady=options.steady)
+        self._trials = DiagnosingTrials(folder, at_once, self._jobs, steady=options.steady)
         self._scratch = folder
         suffix = home_option(home.root) if options.elsewhere else ""
         self._suffix = suffix
@@ -90,6 +91,8 @@ class Supervisor:
         self._told: set[str] = set()
         """Problems with inputs that were said."""
         self._omissions = Omissions()
+        self._remedies = Remedies(places, self._trials, self._findings, self._omissions)
+        self._is_working = True
         self._adopted_s = 0.0
         self._reported_s: dict[int, float] = {}
 
@@ -119,6 +122,7 @@ class Supervisor:
             abandoned = self._trials.abandon()
         for job, found in self._findings.judge(abandoned):
             yield self._said(found, job)
+        yield from self._remedy(0.0)
         self._findings.flush()
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
@@ -148,7 +152,10 @@ class Supervisor:
             if left_s <= 0 and not self._is_about_to_begin(-left_s):
                 return "late" if self._options.steady else "budget"
             if not self._places.alive() and not self._trials.pending:
-                return self._why_nothing_is_left()
+                self._places.stop()
+                yield from self._try_held()  # a diagnosis may have a job begin again
+                if not self._places.alive():
+                    return self._why_nothing_is_left()
             if left_s > 0:
                 self._give_places()
             self._wait(min(LOOK_S, max(left_s, 0.01)))
@@ -224,7 +231,7 @@ class Supervisor:
             yield from self._mourn(running, death)
             running.go_on()
         if running.refused is not None and not refused_before:
-            yield self._said(JobRefused(*running.refused), running.job)
+            yield from (self._said(said, running.job) for said in self._remedies.refuse(running))
 
     def _take(self, running: Running, message: Message) -> Iterator[Said]:
         match message:
@@ -248,7 +255,7 @@ class Supervisor:
                 if event := self._omissions.add(kind, names, reason):
                     yield self._said(event, running.job)
             case Measured(verdicts=verdicts, damaged=damaged):
-                running.corpus.judge(running.reader, verdicts, damaged)
+                self._remedies.judge(running, verdicts, damaged)
             case messages.Broke(text=text):
                 raise Broke(text)
 
@@ -270,7 +277,8 @@ class Supervisor:
             job, mark, _, data, _ = sighted
             return order[job.name], first[job.name, mark], len(data)
 
-        for sighted in sorted(self._held, key=place):
+        held, self._held = sorted(self._held, key=place), []
+        for sighted in held:
             job, mark, _, data, _ = sighted
             self._findings.allow(job, mark, len(data))
             self._findings.suspect(*sighted)
@@ -286,12 +294,18 @@ class Supervisor:
             self._findings.count(running.job, {mark: 1})
             sha256 = running.avoid(death.data)
             if not self._options.steady:
-                running.corpus.judge(running.reader, {sha256: SPENT})
+                self._remedies.judge(running, {sha256: SPENT})
         yield self._said(WorkerDied(death.pid, death.cause, sha256), running.job)
 
     def _judge(self) -> Iterator[Said]:
         for job, found in self._findings.judge(self._trials.poll()):
             yield self._said(found, job)
+        # A gate's result must not depend on the clock: it begins again, and may then be late.
+        left_s = math.inf if self._options.steady else self._places.left_s()
+        yield from self._remedy(left_s if self._is_working else 0.0)
+
+    def _remedy(self, left_s: float) -> Iterator[Said]:
+        return (self._said(event, job) for job, event in self._remedies.apply(left_s))
 
     def _adopt(self, *, last: bool = False) -> Iterator[Said]:
         now_s = time.monotonic()
@@ -336,6 +350,7 @@ class Supervisor:
 
     def _wind_down(self) -> Iterator[Said]:
         """Stop the workers (ask, wait, kill), hear their last words, try the last suspects."""
+        self._is_working = False
         self._places.stop()
         workers = [running.worker for running in self._jobs if running.worker is not None]
         for worker in workers:

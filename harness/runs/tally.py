@@ -35,6 +35,13 @@ class Tally:
             idle=said.idle,
         )
 
+    def forget(self, fingerprint: str, *, notes: bool) -> None:
+        """Drop a failure that was the farm's own, and the notes if the job begins again."""
+        for tests in (self._before, self._now):
+            for name, test in tests.items():
+                failures = tuple(one for one in test.failures if one != fingerprint)
+                tests[name] = test._replace(failures=failures, note="" if notes else test.note)
+
     @property
     def idle(self) -> bool:
         """Whether a test was set up and ran no test case."""

@@ -1,4 +1,4 @@
-"""The distribution that a project is itself, where it is installed."""
+"""Decides which code belongs to a project: its own distribution, and the packages next to it."""
 
 from __future__ import annotations
 
@@ -6,10 +6,23 @@ import contextlib
 import functools
 import importlib.metadata
 import inspect
+import json
 import pathlib
+import sys
+import time
 import tomllib
+import urllib.parse
+from typing import Final
 
 from fuzzfarm.targets.saved import text_of
+
+_TOOLS: Final = frozenset(
+    ("fuzzfarm", "atheris", "hypothesis", "pytest", "_pytest", "pluggy", "py")
+)
+"""Packages that run the tests, and are not under test even if they are installed from a folder."""
+_INSTALLED: Final = frozenset(("site-packages", "dist-packages", "__pypackages__", ".eggs"))
+_STANDARD_LIBRARY: Final = pathlib.Path(contextlib.__file__).parent
+_STARTED_S: Final = time.time()
 
 
 @functools.cache
@@ -25,6 +38,63 @@ def own_modules(root: pathlib.Path) -> tuple[str, ...]:
         found = importlib.metadata.distribution(name)
     except importlib.metadata.PackageNotFoundError:
         return ()
+    return _modules(found)
+
+
+def local_modules() -> tuple[str, ...]:
+    """Return the top-level modules that were installed as a copy of a folder on this machine.
+
+    These are path dependencies and members of a workspace whose install is not editable.
+    """
+    modules: list[str] = []
+    for entry in sys.path:
+        for path in pathlib.Path(entry).glob("*.dist-info/direct_url.json"):
+            with contextlib.suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
+                origin = json.loads(path.read_bytes())
+                folder = urllib.parse.unquote(urllib.parse.urlsplit(origin["url"]).path)
+                # conda's packages name the folder in which they were built, on another machine.
+                if not origin["dir_info"].get("editable") and pathlib.Path(folder).is_dir():
+                    modules += _modules(importlib.metadata.Distribution.at(path.parent))
+    return tuple(module for module in modules if module not in _TOOLS)
+
+
+def is_local_source(path: str) -> bool:
+    """Return whether a module's file is in a source folder, as opposed to an installed package.
+
+    Editable installs, PYTHONPATH and a conftest.py put such folders on the module search path.
+    Files that the tests generate do not count, as there may be new ones for each test case.
+    """
+    file = pathlib.Path(path)
+    if not _is_source_folder(file.parent):
+        return False
+    try:
+        return file.stat().st_mtime <= _STARTED_S and not _is_installed(file)
+    except OSError:  # it is in an archive
+        return False
+
+
+@functools.lru_cache(maxsize=4096)
+def _is_source_folder(folder: pathlib.Path) -> bool:
+    return _INSTALLED.isdisjoint(folder.parts) and not folder.is_relative_to(_STANDARD_LIBRARY)
+
+
+def _is_installed(file: pathlib.Path) -> bool:
+    """Return whether a file belongs to a tool, or to a package of `pip install --target`."""
+    for entry in map(pathlib.Path, sys.path):
+        if file != entry and file.is_relative_to(entry):
+            top = _module(file.relative_to(entry))
+            if top in _TOOLS or top in _installed_in(entry):
+                return True
+    return False
+
+
+@functools.cache
+def _installed_in(folder: pathlib.Path) -> frozenset[str]:
+    found = map(importlib.metadata.Distribution.at, folder.glob("*.dist-info"))
+    return frozenset(module for distribution in found for module in _modules(distribution))
+
+
+def _modules(found: importlib.metadata.Distribution) -> tuple[str, ...]:
     told = (found.read_text("top_level.txt") or "").split()
     return tuple(told or dict.fromkeys(filter(None, map(_module, found.files or ()))))
 

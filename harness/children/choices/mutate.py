@@ -48,6 +48,7 @@ class Mutator:
     def __init__(self, pool: Pool, rng: random.Random, words: Sequence[Value] = ()) -> None:
         self._pool = pool
         self._rng = rng
+        self._words, self._known_words = words, len(words)
         self._change = Values(rng, words)
         self._yields = Yields(_WAYS)
 
@@ -57,6 +58,9 @@ class Mutator:
 
     def mutate(self, entry: Entry) -> list[Token]:
         """Tokens for the next test case."""
+        if len(self._words) != self._known_words:  # the subject has imported another module
+            self._known_words = len(self._words)
+            self._change = Values(self._rng, self._words)
         if not entry.tree.values:
             return []
         # Of a single value, nothing can be spliced, repeated or left out.

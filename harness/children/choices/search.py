@@ -188,9 +188,17 @@ class _Smallest:
 
 
 def words() -> list[Value]:
-    """The code's words, as bytes and as text."""
-    found: list[Value] = list(vocabulary.words())
-    found += [word.decode() for word in vocabulary.words() if _is_text(word)]
+    """Return the code's words as bytes and as text, in a list that grows with later imports."""
+    found: list[Value] = []
+    known: set[bytes] = set()
+
+    def update() -> None:
+        new = [word for word in vocabulary.words() if word not in known]
+        known.update(new)
+        found.extend([*new, *(word.decode() for word in new if _is_text(word))])
+
+    update()
+    vocabulary.listen(update)
     return found
 
 

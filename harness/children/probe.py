@@ -1,0 +1,43 @@
+"""Makes a replay process a probe: one that instruments the subject exactly as a worker does.
+
+The supervisor compares probes with different exclusions to find code that instrumentation breaks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.children import life, monitor
+from fuzzfarm.harness.children.channel import Channel
+from fuzzfarm.harness.children.engines import module_of
+from fuzzfarm.harness.children.loading import Loaded
+from fuzzfarm.harness.children.spec import Spec
+
+_SIGNALS: Final = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "usr1", "usr2")
+
+
+def load(spec: Spec, channel: Channel) -> Loaded | None:
+    """Load the job as a worker of its engine does; None if it was refused, which is reported."""
+    return life.load(module_of(spec.probe).DRIVE, spec, channel)
+
+
+def run(spec: Spec, execute: Callable[[], object]) -> None:
+    """Call `execute`, which must end the process, with the hooks of the engine in place."""
+    life.expect_imports(spec)
+    if spec.probe.startswith("choices"):
+        from fuzzfarm.harness.children.choices.feedback import Feedback
+
+        Feedback().install()
+    elif spec.probe == "atheris" and monitor.has_atheris():
+        import atheris
+
+        from fuzzfarm.harness.children.atheris import NEVER
+
+        # Comparisons go through libFuzzer's hook only while it is fuzzing.
+        options = (f"-timeout={NEVER}", "-rss_limit_mb=0", f"-artifact_prefix={spec.folder}/")
+        handlers = (f"-handle_{name}=0" for name in _SIGNALS)
+        library: Any = atheris
+        library.Setup(["fuzzfarm", *options, *handlers], lambda _data: execute())
+        library.Fuzz()
+    execute()

@@ -1,0 +1,128 @@
+"""Acts on diagnoses: reports code that instrumentation breaks, and restarts its jobs without."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.children.ledger import NEEDED
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.diagnoses import DiagnosingTrials, Result
+from fuzzfarm.harness.runs.events import Event, JobRefused, Noticed
+from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.omissions import Omissions
+from fuzzfarm.harness.runs.places import USEFUL_S, Places
+from fuzzfarm.harness.runs.running import Running
+
+MAX_FOR_LIMITS: Final = 4
+"""Functions or modules of one check that may be excluded because of a limit. A slow subject has
+ever more inputs near its limits, and would lose all of its coverage to them."""
+
+
+class Remedies:
+    """The consequences of a run's diagnoses."""
+
+    def __init__(
+        self, places: Places, trials: DiagnosingTrials, findings: Findings, omissions: Omissions
+    ) -> None:
+        self._places = places
+        self._trials = trials
+        self._findings = findings
+        self._omissions = omissions
+        self._refused: list[Running] = []
+        """Jobs whose refusal is not announced yet."""
+        self._measured: dict[Running, dict[str, str]] = {}
+        """Verdicts on stored inputs that wait for the doubts about their job to be settled."""
+        self._for_limits = collections.Counter[str]()
+        self._noticed: set[str] = set()
+
+    def refuse(self, running: Running) -> Iterator[JobRefused]:
+        """Yield the refusal of a job, unless it has to be diagnosed first."""
+        assert running.refused is not None, "only a refused job is announced"
+        if running.is_suspicious and self._trials.add_refusal(running.job, running.refused[0]):
+            self._refused.append(running)
+        else:
+            yield JobRefused(*running.refused)
+
+    def judge(
+        self, running: Running, verdicts: Mapping[str, str], damaged: Sequence[str] = ()
+    ) -> None:
+        """Pass verdicts on stored inputs to the corpus.
+
+        An input that fails only because of instrumentation must not be removed or set aside.
+        """
+        if self._trials.has_doubts(running.job):
+            self._measured.setdefault(running, {}).update(verdicts)
+            verdicts = {name: sign for name, sign in verdicts.items() if sign == NEEDED}
+            for name in verdicts:
+                del self._measured[running][name]
+        running.corpus.judge(running.reader, verdicts, damaged)
+
+    def apply(self, left_s: float) -> Iterator[tuple[Job, Event]]:
+        """Act on the results so far; workers may run for `left_s` more seconds."""
+        while self._trials.results:
+            result = self._trials.results.pop(0)
+            if result.is_cause:
+                yield from ((result.job, event) for event in self._remedy(result, left_s))
+            if not result.fingerprint:
+                for running in [one for one in self._lanes(result.job) if one in self._refused]:
+                    self._refused.remove(running)
+                    if running.refused is not None:
+                        yield running.job, JobRefused(*running.refused)
+        for running in [one for one in self._measured if not self._trials.has_doubts(one.job)]:
+            running.corpus.judge(running.reader, self._measured.pop(running))
+
+    def _remedy(self, result: Result, left_s: float) -> Iterator[Event]:
+        check, lanes = result.job.selected.name, self._lanes(result.job)
+        if limit := _limit_of(result):
+            if self._for_limits[check] + len(result.names) > MAX_FOR_LIMITS:
+                if check not in self._noticed:
+                    self._noticed.add(check)
+                    yield Noticed(f"some inputs reach {limit} only when instrumented; no crash")
+                return
+            self._for_limits[check] += len(result.names)
+        reason = f"{_symptom(result)} only with instrumentation, so this code runs without coverage"
+        for kind in ("module", "function"):
+            names = (name for name in result.names if (":" in name) == (kind == "function"))
+            if event := self._omissions.add(kind, [n.replace(":", ".") for n in names], reason):
+                yield event
+        for running in lanes if result.names else ():
+            self._measured.pop(running, None)
+        # Without time for a new worker, the failed executions stay on the job's record.
+        if result.names and left_s < USEFUL_S + max(lane.start_s or 0.0 for lane in lanes):
+            return
+        if result.names or lanes[0].job.uninstrumented != result.job.uninstrumented:
+            self._findings.forget(result.job, result.fingerprint)
+        for running in lanes:
+            running.tally.forget(result.fingerprint, notes=bool(result.names))
+            if result.names:
+                self._restart(running, result)
+
+    def _restart(self, running: Running, result: Result) -> None:
+        excluded = (*running.job.uninstrumented, *result.names)
+        running.job = dataclasses.replace(running.job, uninstrumented=excluded)
+        if running.refused is None or running in self._refused:
+            self._places.turns.end(self._places.jobs.index(running), running.discovered)
+            running.begin_again()
+
+    def _lanes(self, job: Job) -> list[Running]:
+        return [one for one in self._places.jobs if one.job.selected.name == job.selected.name]
+
+
+def _limit_of(result: Result) -> str:
+    """Return the limit that the failure reached; empty if it is no such failure."""
+    if result.failure.type == "RecursionError":
+        return "the recursion limit"
+    return {"hang": "the time limit", "memory": "the memory limit"}.get(result.failure.kind, "")
+
+
+def _symptom(result: Result) -> str:
+    if limit := _limit_of(result):
+        return f"an input reached {limit}"
+    if not result.fingerprint:
+        return "the import failed"
+    if result.failure.kind == "death":
+        return f"the worker died ({result.failure.type})"
+    return f"an input failed with {result.failure.type}"
