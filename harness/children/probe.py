@@ -19,7 +19,23 @@ _SIGNALS: Final = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "
 
 def load(spec: Spec, channel: Channel) -> Loaded | None:
     """Load the job as a worker of its engine does; None if it was refused, which is reported."""
-    return life.load(module_of(spec.probe).DRIVE, spec, channel)
+    loaded = life.load(module_of(spec.probe).DRIVE, spec, channel)
+    if loaded is not None and loaded.suite is not None:
+        _fail_without_setup(loaded.suite)
+    return loaded
+
+
+def _fail_without_setup(suite: Any) -> None:
+    """Make it a failure that a test cannot be set up, which a replay would pass over."""
+    usual = suite.turn
+
+    def turn(*arguments: Any, **keywords: Any) -> Any:
+        ended = usual(*arguments, **keywords)
+        if ended.reason and not ended.meant:
+            raise RuntimeError(ended.reason)
+        return ended
+
+    suite.turn = turn
 
 
 def run(spec: Spec, execute: Callable[[], object]) -> None:

@@ -12,10 +12,11 @@ from fuzzfarm.harness.failures.ends import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.culprits import Names
-from fuzzfarm.harness.runs.diagnosis import Diagnosis
+from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
 from fuzzfarm.harness.runs.running import Running
 from fuzzfarm.harness.runs.trials import Trials, Verdict
 from fuzzfarm.targets.kinds import Suite, Tests
+from fuzzfarm.targets.pytest.stored import stored
 
 MAX_DIAGNOSES: Final = 50
 """Failures of one check that are diagnosed in a run; further ones are called flaky."""
@@ -26,21 +27,18 @@ which it was seen."""
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """The end of a diagnosis that the supervisor has to act on."""
+    """The end of a diagnosis: whether instrumentation is the cause, and the further exclusions."""
 
-    job: Job
+    symptom: Symptom
     fingerprint: str
     """Empty if the failure was that the job could not be loaded."""
-    failure: Failure
     is_cause: bool
     names: Names
 
 
 @dataclasses.dataclass(slots=True)
 class _Case:
-    job: Job
-    failure: Failure
-    data: bytes | None
+    symptom: Symptom
     verdicts: list[Verdict] = dataclasses.field(default_factory=list)
     """The verdicts that stand if instrumentation is not the cause."""
 
@@ -86,8 +84,11 @@ class DiagnosingTrials(Trials):
 
     def add_refusal(self, job: Job, message: str) -> bool:
         """Diagnose a job that could not be loaded; return False if that is of no use."""
-        case = _Case(job, Failure("load", "", message), None)
-        return self._hold((job.selected.name, "", job.uninstrumented), case)
+        return self._open("", Symptom(job, Failure(LOAD, "", message), None)) is not None
+
+    def add_idle_test(self, job: Job, test: str, reason: str) -> None:
+        """Diagnose a test that could not be set up; one test stands for all with this reason."""
+        self._open(reason, Symptom(job, Failure(SETUP, "", reason), stored(test, b"")))
 
     def poll(self) -> list[Verdict]:
         """Return the verdicts that are final, and start what can be started. Never block."""
@@ -96,11 +97,10 @@ class DiagnosingTrials(Trials):
             verdicts += self._close()
         # The next diagnosis needs the exclusions that the supervisor makes of the last result.
         if self._diagnosis is None and self._cases and not self.results:
-            case = next(iter(self._cases.values()))
-            job = next(one.job for one in self._jobs if one.job.name == case.job.name)
+            symptom = next(iter(self._cases.values())).symptom
+            job = next(one.job for one in self._jobs if one.job.name == symptom.job.name)
             folder = self._folder / "diagnosis"
-            self._diagnosis = Diagnosis(case.job, job, case.failure, case.data, folder)
-            self._diagnosis.start(steady=self._steady)
+            self._diagnosis = Diagnosis(symptom, job, folder, steady=self._steady)
         return verdicts
 
     def abandon(self) -> list[Verdict]:
@@ -111,33 +111,36 @@ class DiagnosingTrials(Trials):
         return verdicts + super().abandon()
 
     def _holds(self, verdict: Verdict) -> bool:
-        """Return whether the verdict has to wait for a diagnosis."""
+        """Open a case if the verdict calls for one, and return whether it has to wait for that."""
         suspect = verdict.suspect
-        key = (suspect.job.selected.name, suspect.fingerprint, suspect.job.uninstrumented)
+        key = _key(suspect.job, suspect.fingerprint)
+        symptom = Symptom(suspect.job, suspect.failure, suspect.data)
+        if not verdict.tries or suspect.regression or suspect.failure.type in EXTERNAL:
+            return False
         if verdict.same:
             self._innocent.add(key)
-        if verdict.failed or not verdict.tries or suspect.regression:
+        elif verdict.failed and _may_hide(suspect.failure, verdict.failure):
+            hiding = dataclasses.replace(symptom, genuine=verdict.fingerprint)
+            self._open(suspect.fingerprint, hiding)
+        if verdict.failed:
             return False
-        if key in self._explained:
-            return True
-        case = _Case(suspect.job, suspect.failure, suspect.data)
-        if suspect.failure.type in EXTERNAL or not self._hold(key, case):
-            return False
-        self._cases[key].verdicts.append(verdict)
-        return True
+        if case := self._open(suspect.fingerprint, symptom):
+            case.verdicts.append(verdict)
+        return case is not None or key in self._explained
 
-    def _hold(self, key: Key, case: _Case) -> bool:
-        if key in self._cases:
-            return True
-        selected = case.job.selected
-        is_instrumented = selected.subject.instrument or isinstance(selected.check, Tests)
-        is_spent = key in self._innocent or self._counts[selected.name] >= MAX_DIAGNOSES
-        # A scenario of a `Suite` takes minutes.
-        if not is_instrumented or is_spent or isinstance(selected.check, Suite):
-            return False
-        self._counts[selected.name] += 1
-        self._cases[key] = case
-        return True
+    def _open(self, fingerprint: str, symptom: Symptom) -> _Case | None:
+        """Return the case of a symptom, which may be new; None if there is to be none."""
+        key, selected = _key(symptom.job, fingerprint), symptom.job.selected
+        if key not in self._cases:
+            is_instrumented = selected.subject.instrument or isinstance(selected.check, Tests)
+            is_slow = isinstance(selected.check, Suite)  # its scenarios take minutes
+            is_known = key in self._innocent or key in self._explained
+            is_spent = self._counts[selected.name] >= MAX_DIAGNOSES
+            if not is_instrumented or is_slow or is_known or is_spent:
+                return None
+            self._counts[selected.name] += 1
+            self._cases[key] = _Case(symptom)
+        return self._cases[key]
 
     def _close(self) -> list[Verdict]:
         """End the first case, and return its verdicts if they stand."""
@@ -147,9 +150,22 @@ class DiagnosingTrials(Trials):
             diagnosis.close()
         if diagnosis is not None and diagnosis.is_cause:
             self._explained.add(key)
-            self.results.append(Result(case.job, key[1], case.failure, True, diagnosis.names))
+            self.results.append(Result(case.symptom, key[1], True, diagnosis.names))
             return []
         self._innocent.add(key)
-        if case.data is None:
-            self.results.append(Result(case.job, "", case.failure, False, ()))
+        self.results.append(Result(case.symptom, key[1], False, ()))
         return case.verdicts
+
+
+def _key(job: Job, fingerprint: str) -> Key:
+    return job.selected.name, fingerprint, job.uninstrumented
+
+
+def _may_hide(seen: Failure, genuine: Failure) -> bool:
+    """Return whether a worker's failure may have come before the one that a clean process shows.
+
+    Where a limit is reached, the two differ all the time and for other reasons.
+    """
+    is_limit = seen.kind in ("hang", "memory") or seen.type == "RecursionError"
+    is_other = (seen.type, seen.about) != (genuine.type, genuine.about)
+    return is_other and not is_limit and genuine.kind not in ("hang", "memory")

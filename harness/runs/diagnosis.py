@@ -16,8 +16,12 @@ from fuzzfarm.harness.runs.culprits import Candidates, Names, Search
 
 REPEATS: Final = 5
 """Executions that must all fail with instrumentation, and as many that must all pass without."""
-SLOW_REPEATS: Final = 2
-"""The same for a hang, each of which takes the whole time limit."""
+FEW_REPEATS: Final = 2
+"""The same where each one takes long, as a hang does."""
+LOAD: Final = "load"
+"""The kind of failure of a job that cannot be loaded."""
+SETUP: Final = "setup"
+"""The kind of failure of a test that cannot be set up."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -30,22 +34,33 @@ class Experiment:
     times: int = 1
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class Symptom:
+    """A failure that instrumentation may have caused, with the job as it was at the time."""
+
+    job: Job
+    failure: Failure
+    data: bytes | None
+    """The input; None if the failure is that the job cannot be loaded."""
+    genuine: str | None = None
+    """The fingerprint of another failure that the input has without instrumentation."""
+
+    @property
+    def is_tried(self) -> bool:
+        """Whether the failure is known not to occur without instrumentation."""
+        return self.failure.kind not in (LOAD, SETUP)
+
+
 class Diagnosis:
-    """The experiments for one failure, which did not occur without instrumentation.
+    """The experiments for one symptom; `job` has the exclusions that apply by now."""
 
-    `failed` is the job as it was when it failed, and `job` the same with its exclusions of now.
-    Without `data`, the failure is that the job cannot be loaded.
-    """
-
-    def __init__(
-        self, failed: Job, job: Job, failure: Failure, data: bytes | None, folder: pathlib.Path
-    ) -> None:
-        self._before = failed.uninstrumented
+    def __init__(self, symptom: Symptom, job: Job, folder: pathlib.Path, *, steady: bool) -> None:
+        """Begin the first experiment. With `steady`, only hangs are judged by a clock."""
+        self._symptom = symptom
         self._job = job
-        self._failure = failure
-        self._data = data
+        self._data = symptom.data
         self._folder = folder
-        self._steady = False
+        self._steady = steady
         self._search: Search | None = None
         self._replayer: Replayer | None = None
         self._steps = self._experiments()
@@ -53,6 +68,7 @@ class Diagnosis:
         self._done = 0
         self.is_cause = False
         """Whether instrumentation is the cause, as far as is known by now."""
+        self._begin()
 
     @property
     def names(self) -> Names:
@@ -63,11 +79,6 @@ class Diagnosis:
     def fds(self) -> tuple[int, ...]:
         """Descriptors to wait on."""
         return self._replayer.fds if self._replayer is not None else ()
-
-    def start(self, *, steady: bool) -> None:
-        """Begin the first experiment. With `steady`, only hangs are judged by a clock."""
-        self._steady = steady
-        self._begin()
 
     def poll(self) -> bool:
         """Continue without blocking, and return whether the diagnosis is complete."""
@@ -89,20 +100,22 @@ class Diagnosis:
             self._replayer = None
 
     def _experiments(self) -> Generator[Experiment, bool, None]:
-        current = self._job.uninstrumented
-        times = SLOW_REPEATS if self._failure.kind == "hang" else REPEATS
-        fails = Experiment(self._before, passes=False, times=times)
-        if self._data is not None and not (yield fails):
+        failure, is_tried = self._symptom.failure, self._symptom.is_tried
+        before, current = self._symptom.job.uninstrumented, self._job.uninstrumented
+        times = FEW_REPEATS if failure.kind == "hang" or not is_tried else REPEATS
+        # The first experiment is the one that is likeliest to clear the instrumentation.
+        fails = Experiment(before, passes=False, times=times)
+        if is_tried and not (yield fails):
             return
-        if current != self._before and (yield Experiment(current, times=times)):
+        if current != before and (yield Experiment(current, times=times)):
             self.is_cause = True
             return
         if not (yield Experiment((EVERYTHING,), times=times)):
             return
         listing = self._folder / LISTING
         text = listing.read_text(encoding="utf-8", errors="replace") if listing.exists() else ""
-        search = Search(Candidates.read(text, self._failure.text or self._failure.message), current)
-        if not search.names or (self._data is None and not (yield fails)):
+        search = Search(Candidates.read(text, failure.text or failure.message), current)
+        if not search.names or not (is_tried or (yield fails)):
             return
         self._search, self.is_cause = search, True
         steps = search.steps()
@@ -114,7 +127,7 @@ class Diagnosis:
             pass
         # Forks share whatever was decided at the import, so only new processes rule out luck.
         self.is_cause = (yield Experiment(current, passes=False)) and (
-            yield Experiment((*current, *search.names), times=times)
+            yield Experiment((*current, *search.names), times=FEW_REPEATS)
         )
 
     def _begin(self) -> None:
@@ -130,14 +143,15 @@ class Diagnosis:
     def _result(self) -> bool | None:
         """Return whether the experiment went as expected; None while it is running."""
         replayer, experiment = self._replayer, self._experiment
-        assert replayer is not None, "a diagnosis is started before it is polled"
+        assert replayer is not None, "a diagnosis that is over is not polled"
         if self._data is None:
             loaded = replayer.poll_loaded()
             return None if loaded is None else loaded == experiment.passes
         outcome = replayer.poll()
         if outcome is None:
             return None
-        if outcome.refused is not None or (outcome.failure is None) != experiment.passes:
+        passed = outcome.fingerprint in (None, self._symptom.genuine)
+        if outcome.refused is not None or passed != experiment.passes:
             return False
         self._done += 1
         if self._done == experiment.times:

@@ -111,9 +111,10 @@ class Findings:
 
     def forget(self, job: Job, fingerprint: str) -> None:
         """Drop a failure that instrumentation caused, so that the next such sighting is new."""
-        known = self._known.get((job.selected.name, fingerprint))
-        if known is not None and known.crash is None:
-            del self._known[job.selected.name, fingerprint]
+        name = job.selected.name
+        known = self._known.pop((name, fingerprint), None)
+        if known is not None and known.crash is not None:  # the input had a genuine failure, too
+            self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
 
     def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
         """Have inputs tried that failed once, though nobody saw them failing in this run: those

@@ -8,8 +8,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.children.ledger import NEEDED
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.diagnoses import DiagnosingTrials, Result
+from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP
 from fuzzfarm.harness.runs.events import Event, JobRefused, Noticed
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.omissions import Omissions
@@ -37,6 +39,8 @@ class Remedies:
         """Verdicts on stored inputs that wait for the doubts about their job to be settled."""
         self._for_limits = collections.Counter[str]()
         self._noticed: set[str] = set()
+        self._unremedied: dict[tuple[str, str], str] = {}
+        """Check and fingerprint → description, of failures that no worker was spared."""
 
     def refuse(self, running: Running) -> Iterator[JobRefused]:
         """Yield the refusal of a job, unless it has to be diagnosed first."""
@@ -64,26 +68,41 @@ class Remedies:
         """Act on the results so far; workers may run for `left_s` more seconds."""
         while self._trials.results:
             result = self._trials.results.pop(0)
+            job = result.symptom.job
             if result.is_cause:
-                yield from ((result.job, event) for event in self._remedy(result, left_s))
+                yield from ((job, event) for event in self._remedy(result, left_s))
             if not result.fingerprint:
-                for running in [one for one in self._lanes(result.job) if one in self._refused]:
+                for running in [one for one in self._lanes(job) if one in self._refused]:
                     self._refused.remove(running)
                     if running.refused is not None:
                         yield running.job, JobRefused(*running.refused)
         for running in [one for one in self._measured if not self._trials.has_doubts(one.job)]:
             running.corpus.judge(running.reader, self._measured.pop(running))
 
+    def unremedied(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
+        """Return the highest count among failures that instrumentation caused to the end of the
+        run, and a description of that failure."""
+        found = (
+            (counts.get(mark, 0), text)
+            for (check, mark), text in self._unremedied.items()
+            if check == job.selected.name
+        )
+        return max(found, default=(0, ""))
+
     def _remedy(self, result: Result, left_s: float) -> Iterator[Event]:
-        check, lanes = result.job.selected.name, self._lanes(result.job)
-        if limit := _limit_of(result):
+        job, failure = result.symptom.job, result.symptom.failure
+        check, lanes = job.selected.name, self._lanes(job)
+        key, text = (check, result.fingerprint), f"{_described(failure)} only when instrumented"
+        if result.names:
+            self._unremedied[key] = text
+        if limit := _limit_of(failure):
             if self._for_limits[check] + len(result.names) > MAX_FOR_LIMITS:
                 if check not in self._noticed:
                     self._noticed.add(check)
-                    yield Noticed(f"some inputs reach {limit} only when instrumented; no crash")
+                    yield Noticed(f"inputs that reach {limit} only when instrumented are ignored")
                 return
             self._for_limits[check] += len(result.names)
-        reason = f"{_symptom(result)} only with instrumentation, so this code runs without coverage"
+        reason = f"{_described(failure)} only when this code was instrumented; it gives no coverage"
         for kind in ("module", "function"):
             names = (name for name in result.names if (":" in name) == (kind == "function"))
             if event := self._omissions.add(kind, [n.replace(":", ".") for n in names], reason):
@@ -93,8 +112,9 @@ class Remedies:
         # Without time for a new worker, the failed executions stay on the job's record.
         if result.names and left_s < USEFUL_S + max(lane.start_s or 0.0 for lane in lanes):
             return
-        if result.names or lanes[0].job.uninstrumented != result.job.uninstrumented:
-            self._findings.forget(result.job, result.fingerprint)
+        self._unremedied.pop(key, None)
+        if result.names or lanes[0].job.uninstrumented != job.uninstrumented:
+            self._findings.forget(job, result.fingerprint)
         for running in lanes:
             running.tally.forget(result.fingerprint, notes=bool(result.names))
             if result.names:
@@ -111,18 +131,18 @@ class Remedies:
         return [one for one in self._places.jobs if one.job.selected.name == job.selected.name]
 
 
-def _limit_of(result: Result) -> str:
+def _limit_of(failure: Failure) -> str:
     """Return the limit that the failure reached; empty if it is no such failure."""
-    if result.failure.type == "RecursionError":
+    if failure.type == "RecursionError":
         return "the recursion limit"
-    return {"hang": "the time limit", "memory": "the memory limit"}.get(result.failure.kind, "")
+    return {"hang": "the time limit", "memory": "the memory limit"}.get(failure.kind, "")
 
 
-def _symptom(result: Result) -> str:
-    if limit := _limit_of(result):
+def _described(failure: Failure) -> str:
+    if limit := _limit_of(failure):
         return f"an input reached {limit}"
-    if not result.fingerprint:
-        return "the import failed"
-    if result.failure.kind == "death":
-        return f"the worker died ({result.failure.type})"
-    return f"an input failed with {result.failure.type}"
+    return {
+        LOAD: "the import failed",
+        SETUP: "the setup of a test failed",
+        "death": f"the worker died ({failure.type})",
+    }.get(failure.kind, f"an input raised {failure.type}")

@@ -266,7 +266,6 @@ class Running:
                 self.is_suspicious = True
             case Test():
                 self.tally.hear(message)
-                return
             case Died(code=code, pid=pid):
                 self._died = (code, pid)
                 return
@@ -319,6 +318,7 @@ class Running:
         self._before = self.totals.executions
         if self.is_done:
             self.over = True
+            self.discard()  # or a fork that died last would be counted again in each round
         if self.refused is not None or self.over or apart:
             return None
         if not self.ready:

@@ -254,6 +254,8 @@ class Supervisor:
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
                     yield self._said(event, running.job)
+            case messages.Test(name=test, note=note, idle=True) if note:
+                self._trials.add_idle_test(running.job, test, note)
             case Measured(verdicts=verdicts, damaged=damaged):
                 self._remedies.judge(running, verdicts, damaged)
             case messages.Broke(text=text):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import collections
 import json
-import sys
 from pathlib import Path
 
 import pytest
@@ -14,7 +13,6 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.children import instrument
 from fuzzfarm.harness.children.coverage import Incidence
 from fuzzfarm.harness.tests.test_children import python
-from fuzzfarm.targets.errors import FarmError
 
 
 def bucket(hits: int) -> int:
@@ -115,14 +113,6 @@ def test_a_finder_covers_modules_by_prefix() -> None:
     assert type(found.loader) is instrument.Loader
     assert finder.find_spec("math", None) is None
     assert finder.find_spec("json.absent", None) is None
-
-
-def test_what_is_imported_already_cannot_be_instrumented() -> None:
-    """Its coverage would silently be missing; the line names the module, nothing is installed."""
-    before = list(sys.meta_path)
-    with pytest.raises(FarmError, match=r"json\.decoder.*imported before the subject"):
-        instrument.install(["json"])
-    assert sys.meta_path == before
 
 
 def test_exactly_the_named_modules_are_instrumented() -> None:

@@ -64,3 +64,60 @@ def test_modules_that_are_not_the_subjects_give_no_words(monkeypatch: Any) -> No
     _words(monkeypatch)
     assert words_of(["word"]) == ()
     assert re.compile in vars(sys.modules["wordy.parser"])["re"].__dict__.values()
+
+
+ODD = """
+import sys, types
+touched = []
+
+def touch(*_):
+    touched.append(1)
+    raise SystemExit
+
+class Proxy:
+    __getattribute__ = touch
+
+class Meta(type):
+    __getattribute__ = __hash__ = __eq__ = touch
+
+class Guarded(metaclass=Meta):
+    WORD = "guarded"
+
+class Table(dict):
+    __iter__ = __len__ = values = touch
+
+class Text(str):
+    encode = startswith = touch
+
+class Lazy(types.ModuleType):
+    __getattribute__ = touch
+
+class Node:
+    WORD = "cyclic"
+    state = property(touch)
+
+Node.child = Node
+proxy, table, text = Proxy(), Table(key=[Proxy()], row=(Proxy(), "cell")), Text("text")
+globals()[7] = "no name"
+
+Deep = type("Deep", (), {"WORD": "deepest"})
+wrapped = touch
+for _ in range(3000):
+    Deep = type("Deep", (), {"inner": Deep})
+    wrapped = staticmethod(wrapped)
+LAST = "last"
+"""
+
+
+def test_odd_objects_are_read_without_running_their_code(monkeypatch: Any) -> None:
+    """Cycles, proxies, metaclasses, deep nesting, and entries of `sys.modules` that are none."""
+    module: Any = types.ModuleType("wordy")
+    exec(ODD, vars(module))
+    with monkeypatch.context() as patch:
+        odd = {"": module, ".a": None, ".b": module.proxy, ".c": module.Lazy("c"), ".d": 7}
+        for name, entry in odd.items():
+            patch.setitem(sys.modules, f"wordy{name}", entry)
+        words = set(words_of(["wordy"]))
+    assert {b"guarded", b"cyclic", b"key", b"cell", b"text", b"deepest", b"last"} <= words
+    assert module.touched == []
+    vars(module).clear()  # others look at the classes of this process, too
