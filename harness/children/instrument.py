@@ -29,13 +29,13 @@ def source_of(name: str, path: str, rewrite: Rewrite | None) -> Source:
     usual = importlib.machinery.SourceFileLoader(name, path)
 
     def plain() -> types.CodeType:
-        # Python's own bytecode may be a second old, and `patches` would keep it for ever.
-        return usual.source_to_code(usual.get_data(path), path)
+        return usual.get_code(name) or rewritten()
 
     def rewritten() -> types.CodeType:
-        if rewrite is None:
-            return plain()
-        return compile(rewrite(usual.get_data(path), path), path, "exec", dont_inherit=True)
+        # Python's own bytecode may be a second old, and `patches` would keep it for ever.
+        source = usual.get_data(path)
+        tree = source if rewrite is None else rewrite(source, path)
+        return compile(tree, path, "exec", dont_inherit=True)
 
     makers = () if rewrite is None else (rewrite.__code__.co_filename,)
     return Source(name, path, plain, rewritten, makers)
@@ -55,7 +55,7 @@ class Loader(importlib.machinery.SourceFileLoader):
         return source_of(self.name, path, self._rewrite).instrument(self._hooks)
 
     @property
-    def exec_module(self) -> Callable[[types.ModuleType], None]:  # type: ignore[override]  # below
+    def exec_module(self) -> Callable[[types.ModuleType], None]:
         """The method that runs a module. As a property, it adds no frame to ordinary imports."""
         return late_imports.observed(super().exec_module)
 
@@ -155,7 +155,7 @@ def report_without_source(name: str, path: str) -> None:
 
 def is_test(name: str, path: str) -> bool:
     """Return whether a module looks like a test or a conftest.py."""
-    words = f"{name.replace('.', '_')}_{pathlib.PurePath(path).parent.name}".split("_")
+    words = (*name.replace(".", "_").split("_"), pathlib.PurePath(path).parent.name)
     return not {"test", "tests", "conftest"}.isdisjoint(words)
 
 

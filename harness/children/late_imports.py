@@ -6,8 +6,9 @@ that happened to import it.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from fuzzfarm.harness.children import counts
 
@@ -43,9 +44,8 @@ def observed(execute: Function) -> Function:
             _depth -= 1
         # A failing import is not undone: its branches are those of a failing execution.
         if not _depth:
-            learn()
+            with contextlib.suppress(RecursionError, MemoryError):  # the import itself succeeded
+                learn()
         counts.restore(before)
 
-    late: Any = execute_late
-    function: Function = late
-    return function
+    return cast(Function, execute_late)

@@ -23,7 +23,9 @@ SILENCE_S: Final = 15.0
 HEARTBEAT_S: Final = 0.5
 _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
-_INSTRUMENTS: Final = ("/harness/children/variants.py", "/harness/children/words.py")
+_INSTRUMENTS: Final = tuple(
+    f"/harness/children/{name}.py" for name in ("variants", "versions", "words")
+)
 _COMPILES: Final = ("/numba/core/compiler_lock.py",)
 
 _channel: Channel | None = None

@@ -43,7 +43,10 @@ class Candidates:
             module = record["module"]
             for name in record["parents"]:
                 ranks[name] = mentions.get(re.split(r"[.:]", name)[-1], 0)
-            ranks[module] = max(ranks[module], evidence.rfind(record["file"]) + 1)
+            # Many modules have a function of the same name, so their own mention weighs more.
+            is_named = ranks[module] > 0 or record["file"] in evidence
+            best = max(ranks[name] for name in record["parents"])
+            ranks[module] = best + is_named * len(evidence)
         parts = collections.defaultdict[str, list[str]](list)
         for name in sorted(parents, key=lambda name: -ranks[name]):
             parts[parents[name]].append(name)

@@ -10,7 +10,7 @@ from fuzzfarm.harness.runs.culprits import MAX_EXPERIMENTS, Candidates, Search
 
 
 def listing(modules: int, functions: int) -> str:
-    """Return the listing of modules `m0`... with functions `f0`..., each with one inner function."""
+    """Return a listing in which each function has one inner function."""
     lines = []
     for module in (f"m{number}" for number in range(modules)):
         parents = {module: ""}

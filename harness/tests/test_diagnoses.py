@@ -6,7 +6,8 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.harness.gate.state import FOLDER
+from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.harness.tests.instrumented import left_out, target, titles, write
 
 SERIALIZES = """
@@ -114,8 +115,9 @@ def test_a_gate_gives_the_same_result_each_time(tmp_path: pathlib.Path) -> None:
         git(farm.project, "init", "--quiet")
         done = farm.fuzz("gate", "toy", "--executions", "2000")
         assert done.code == 1, done.stdout + done.stderr
-        [finished] = farm.said("JobFinished")
-        results.append((titles(farm), left_out(farm), finished["executions"], finished["features"]))
+        gate = Farm(farm.home / FOLDER, farm.project)
+        [finished] = gate.said("JobFinished")
+        results.append((titles(gate), left_out(gate), finished["executions"], finished["features"]))
     assert results[0] == results[1]
     assert list(results[0][1]) == ["toy.stored"]
 

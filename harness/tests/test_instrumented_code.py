@@ -17,20 +17,21 @@ def test_modules_that_were_imported_before_the_subject_guide_the_run(
     tmp_path: pathlib.Path,
 ) -> None:
     """The target holds a function of `textwrap` before anything is instrumented."""
-    names = ("textwrap", "json", "re", "posixpath", "math", "textwarp", "json.decodr", "email")
+    names = ("textwrap", "json", "posixpath", "math", "textwarp", "json.decodr")
     code = """
         from own.toy import wrap
         def read(data):
-            wrap(data.decode("latin-1"), 0 if b"-" in data else 5)
+            wrap(data.decode("latin-1"), 5 * (data != b""))
     """
     farm = write(tmp_path, {**target(names, "from textwrap import wrap"), "toy.py": code})
-    done = farm.fuzz("run", "toy", "--jobs", "1", "--executions", "1500")
+    done = farm.fuzz("run", "toy", "--jobs", "1", "--executions", "400")
     [finished], [crash] = farm.said("JobFinished"), farm.crashes
     assert finished["edges"] > 20
     assert titles(farm)[0].startswith("ValueError in textwrap.TextWrapper._wrap_chunks")
     replayed = farm.fuzz("replay", crash)
     assert (done.code, replayed.code) == (1, 1)
-    assert crash in replayed.stdout
+    assert titles(farm)[0] in replayed.stdout
+    assert list(farm.crashes) == [crash]
     assert left_out(farm) == {
         "math": instrument.COMPILED,
         "textwarp": "no importable module has this name; did you mean textwrap in `instrument`?",

@@ -64,7 +64,9 @@ def test_a_suite_gets_its_words(tmp_path: pathlib.Path) -> None:
         "while time.process_time() < began + 0.8: pass",
         # Longer than the supervisor's limits for silence.
         pytest.param("threading.Event().wait(8)", marks=pytest.mark.nightly),
-        pytest.param("sum(range(5 * 10**8))", marks=pytest.mark.nightly),
+        pytest.param(
+            "any(n < 0 for n in range(10**7)), sum(range(5 * 10**8))", marks=pytest.mark.nightly
+        ),
     ],
 )
 def test_a_slow_import_is_no_hang_in_a_worker_or_a_replay(

@@ -21,7 +21,8 @@ _TOOLS: Final = frozenset(
 )
 """Packages that run the tests, and are not under test even if they are installed from a folder."""
 _INSTALLED: Final = frozenset(("site-packages", "dist-packages", "__pypackages__", ".eggs"))
-_STANDARD_LIBRARY: Final = pathlib.Path(contextlib.__file__).parent
+_NOT_SOURCES: Final = (pathlib.Path(contextlib.__file__).parent, pathlib.Path(sys.prefix, "bring"))
+"""The standard library, and the packages that the farm brings into a pinned environment."""
 _STARTED_S: Final = time.time()
 
 
@@ -75,7 +76,7 @@ def is_local_source(path: str) -> bool:
 
 @functools.lru_cache(maxsize=4096)
 def _is_source_folder(folder: pathlib.Path) -> bool:
-    return _INSTALLED.isdisjoint(folder.parts) and not folder.is_relative_to(_STANDARD_LIBRARY)
+    return _INSTALLED.isdisjoint(folder.parts) and not any(map(folder.is_relative_to, _NOT_SOURCES))
 
 
 def _is_installed(file: pathlib.Path) -> bool:
