@@ -31,7 +31,7 @@ from fuzzfarm.harness.early import ROOT
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prepared import Stock, subject_of
-from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.jobs.worker import Worker, starved_s
 from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.options import Options
@@ -136,7 +136,8 @@ class Running:
         self._rate = (time.monotonic(), 0, 0.0)
         self.is_suspicious = False
         """Whether instrumentation may be the cause of its refusal."""
-        self._is_loading = False
+        self._loading_starved_s: float | None = None
+        """While an execution imports or compiles: how long it had waited for a processor before."""
         self._repeated = 0
         """Executions before it last began again, which do not count towards its limit."""
 
@@ -250,7 +251,9 @@ class Running:
             self._cover(found)
         rest = [message for said in worker.messages() for message in self._take(said)]
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
-        worker.nudge_if_silent(limit_s + SILENCE_S * self._is_loading)
+        if self._loading_starved_s is not None:
+            limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
+        worker.nudge_if_silent(limit_s)
         return rest
 
     def _take(self, message: Message) -> Iterator[Message]:
@@ -259,9 +262,9 @@ class Running:
             case Begun():
                 self.restarts += 1
                 self.tally.begin()
-                self._is_loading = False
-            case Loading(is_active=is_active):
-                self._is_loading = is_active
+                self._loading_starved_s = None
+            case Loading(is_active=is_active) if self.worker is not None:
+                self._loading_starved_s = starved_s(self.worker.pid) if is_active else None
             case Suspicious():
                 self.is_suspicious = True
             case Test():

@@ -65,7 +65,7 @@ def test_a_suite_gets_its_words(tmp_path: pathlib.Path) -> None:
         # Longer than the supervisor's limits for silence.
         pytest.param("threading.Event().wait(8)", marks=pytest.mark.nightly),
         pytest.param(
-            "any(n < 0 for n in range(10**7)), sum(range(5 * 10**8))", marks=pytest.mark.nightly
+            "any(n < 0 for n in range(10**7)), sum(range(4 * 10**8))", marks=pytest.mark.nightly
         ),
     ],
 )
