@@ -13,6 +13,8 @@ import pathlib
 COUNT_AT = 8
 HEADER_BYTES = 16
 NAME = "last-input"
+REPLACED = 71
+"""Exit code with which a worker asks to be replaced, after it has called `forget`."""
 
 
 def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:

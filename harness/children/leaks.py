@@ -19,8 +19,6 @@ from fuzzfarm.harness.children.messages import Growing
 from fuzzfarm.harness.children.usage import Usage
 from fuzzfarm.targets import rows
 
-REPLACED: Final = 71
-"""Exit code of a worker that asks to be replaced."""
 FULL, NEARLY_FULL = 7 / 8, 1 / 2
 """Shares of the room at which a worker is replaced: always, and if an execution fails."""
 SUSPICIOUS: Final = Usage(threads=16, descriptors=32, memory=4 << 20)
@@ -121,7 +119,7 @@ class LeakWatch:
         self._remember_last_input()
         last_input.forget(self._folder)
         self._report(name, grown / max(self._count() - executions, 1), replaced=True)
-        os._exit(REPLACED)
+        os._exit(last_input.REPLACED)
 
     def _growing(self, share: float) -> str | None:
         """Return a used-up resource that also grew in the later half of the executions.

@@ -115,6 +115,16 @@ class LeftOut(NamedTuple):
     reason: str
 
 
+class Loading(NamedTuple):
+    """An execution is importing or compiling code, and may be silent for longer; or is done."""
+
+    is_active: bool
+
+
+class Suspicious(NamedTuple):
+    """The job is about to be refused, and instrumentation may be the cause."""
+
+
 class Measured(NamedTuple):
     """What the subject makes of stored inputs, by sha256 (see `ledger`), and files of the store
     whose content is not what their names say."""
@@ -173,6 +183,8 @@ Message = (
     | Blocked
     | Growing
     | LeftOut
+    | Loading
+    | Suspicious
     | Measured
     | Test
     | Outcome

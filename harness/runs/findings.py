@@ -136,6 +136,13 @@ class Findings:
         if known is not None and not known.settled:
             known.smallest_bytes = size_bytes + 1
 
+    def forget(self, job: Job, fingerprint: str) -> None:
+        """Drop a failure that instrumentation caused, so that the next such sighting is new."""
+        name = job.selected.name
+        known = self._known.pop((name, fingerprint), None)
+        if known is not None and known.crash is not None:  # the input had a genuine failure, too
+            self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
+
     def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
         """Have inputs tried that failed once, though nobody saw them failing in this run: those
         that were kept for ever, and those of the home that were never tried on this code; the

@@ -12,6 +12,7 @@ from fuzzfarm.harness.runs.events import JobFinished, JobNotTested, RunFinished
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.remedies import Remedies
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.kinds import Suite
 
@@ -38,7 +39,9 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
     )
 
 
-def not_tested(places: Places, findings: Findings, reason: str) -> list[tuple[Job, JobNotTested]]:
+def not_tested(
+    places: Places, findings: Findings, remedies: Remedies, reason: str
+) -> list[tuple[Job, JobNotTested]]:
     """Return the jobs that began and fail the health check, in a run that ended for this reason."""
     if reason not in ("budget", "executions", "nothing-left"):
         return []  # the run was cut short, and its exit code shows that already
@@ -51,13 +54,16 @@ def not_tested(places: Places, findings: Findings, reason: str) -> list[tuple[Jo
         if not running.started or (refusal and not was_cut_short):
             continue
         is_suite = isinstance(job.selected.check, Suite)  # each scenario is retried by itself
+        unconfirmed = max(
+            source(job, totals.failures) for source in (findings.unconfirmed, remedies.unremedied)
+        )
         facts = health.Facts(
-            executions=totals.executions,
+            executions=totals.executions - totals.repeated,
             refusal=refusal,
-            is_blind=totals.is_blind and not totals.edges,
+            is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
             instrument=job.selected.subject.instrument,
             failures=totals.failures.total(),
-            unconfirmed=(0, "") if is_suite else findings.unconfirmed(job, totals.failures),
+            unconfirmed=(0, "") if is_suite else unconfirmed,
             untested=totals.untested,
             blocked=totals.blocked,
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),

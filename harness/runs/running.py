@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import collections
 import dataclasses
 import hashlib
 import pathlib
@@ -18,19 +17,21 @@ from fuzzfarm.harness.children.messages import (
     Begun,
     Blocked,
     Died,
-    Growing,
+    Loading,
     Message,
     Over,
     Progress,
     Ready,
     Refused,
+    Suspicious,
     Test,
 )
+from fuzzfarm.harness.children.patience import SILENCE_S
 from fuzzfarm.harness.early import ROOT
 from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prepared import Stock, subject_of
-from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.jobs.worker import Worker, starved_s
 from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.options import Options
@@ -115,10 +116,11 @@ class Running:
         """Exit code and pid of the worker's fork, which waits to be told how to go on."""
         self._apart = False
         """Whether the prepared process refused the job, which then begins in another one."""
-        self._replaced = False
-        """Whether the worker ends on purpose, because a leak has used up a resource."""
-        self._untested_before: collections.Counter[str] = collections.Counter()
         self._rate = (time.monotonic(), 0, 0.0)
+        self.is_suspicious = False
+        """Whether instrumentation may be the cause of its refusal."""
+        self._loading_starved_s: float | None = None
+        """While an execution imports or compiles: how long it had waited for a processor before."""
 
     @property
     def seeds_folder(self) -> pathlib.Path:
@@ -154,7 +156,7 @@ class Running:
             store="" if steady else str(self.corpus.folder),
             ledger="" if steady else str(self.corpus.claims.path(self.reader)),
             seeds=(str(self.seeds_folder),),
-            inputs=self.large_seeds if not self.started else (),
+            inputs=self.large_seeds if self._before == self.totals.repeated else (),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._deadly),
@@ -168,6 +170,14 @@ class Running:
         self.ready, self._died, self.started = False, None, True
         self._asked_s = time.monotonic()
         self.worker = Worker(job.engine, job.environment.python, spec, begin=stock.begin(job))
+
+    def begin_again(self) -> None:
+        """End the worker and forget what it ran into; the next one has other exclusions."""
+        self.finish()
+        self.totals.begin_again()
+        self._before = self.totals.executions
+        self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
+        self._deadly, self._known_hangs, self._stillborn = {}, (), 0
 
     def _found_folder(self) -> str:
         """Where the worker puts what it finds: in a steady run nobody takes it from there."""
@@ -207,9 +217,11 @@ class Running:
         """Executions after which the job is over, all of so many processes together."""
         executions = self._options.executions
         if executions is None or not self._options.steady:
-            return executions
+            return None if executions is None else executions + self.totals.repeated
         dear = not isinstance(self.job.selected.check, OfBytes)
-        return -(-executions // (DEAR if dear else 1)) + self.stored * processes
+        return (
+            -(-executions // (DEAR if dear else 1)) + self.stored * processes + self.totals.repeated
+        )
 
     def _next_seed(self) -> int:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
@@ -223,6 +235,8 @@ class Running:
             self._cover(found)
         rest = [message for said in worker.messages() for message in self._take(said)]
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
+        if self._loading_starved_s is not None:
+            limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
         worker.nudge_if_silent(limit_s)
         return rest
 
@@ -232,10 +246,14 @@ class Running:
             case Begun():
                 self.restarts += 1
                 self.tally.begin()
-                self._untested_before = self.totals.untested
+                self.totals.begin_worker()
+                self._loading_starved_s = None
+            case Loading(is_active=is_active) if self.worker is not None:
+                self._loading_starved_s = starved_s(self.worker.pid) if is_active else None
+            case Suspicious():
+                self.is_suspicious = True
             case Test():
                 self.tally.hear(message)
-                return
             case Died(code=code, pid=pid):
                 self._died = (code, pid)
                 return
@@ -253,13 +271,12 @@ class Running:
             case Over():
                 self.over = True
                 return
-            case Growing(replaced=True):
-                self._replaced = True
             case Blocked(executions=executions):
                 self.totals.blocked += executions
                 return
             case Progress():
-                self._progress(message)
+                self._known_hangs = message.known_hangs
+                self.totals.add(message, self._before)
         yield message
 
     def _cover(self, found: re.Match[str]) -> None:
@@ -284,16 +301,18 @@ class Running:
         apart, self._apart = self._apart, False
         code, pid = self._died or (worker.ended() or 0, worker.pid)
         failure, data = worker.death(code), last_input.read(worker.folder)
+        is_replaced = code == last_input.REPLACED and data is None  # by the worker's own leak watch
         self._count(worker)
         if ended:
             self.discard()
         self._before = self.totals.executions
+        died_last = self.is_done and not self.over and code != 0
         if self.is_done:
             self.over = True
-        replaced, self._replaced = self._replaced, False
-        if self.refused is not None or self.over or apart:
+            self.discard()  # or a fork that died last would be counted again in each round
+        if self.refused is not None or (self.over and not died_last) or apart:
             return None
-        if replaced:
+        if is_replaced:
             self.go_on()
             return None
         if not self.ready:
@@ -301,6 +320,7 @@ class Running:
             if self._stillborn >= (KILLED if cause_of(code) in EXTERNAL else STILLBORN):
                 log = worker.folder / "log.txt"
                 self.discard()
+                self.is_suspicious = cause_of(code) not in EXTERNAL
                 self.refused = (
                     f"{self.job.name}: its worker ends ({cause_of(code)}) before it is ready; "
                     f"see {log}",
@@ -349,16 +369,3 @@ class Running:
         if log.stat().st_size > MAX_LOG_BYTES:
             with log.open("r+b") as file:
                 file.truncate(0)
-
-    def _progress(self, said: Progress) -> None:
-        totals = self.totals
-        self._known_hangs = said.known_hangs
-        totals.executions = self._before + said.executions
-        totals.slowest_s = max(totals.slowest_s, said.slowest_s)
-        if said.sampled >= totals.sampled:
-            totals.sampled, totals.singletons = said.sampled, said.singletons
-        totals.note, totals.scenario, totals.is_blind = said.note, said.scenario, said.is_blind
-        totals.failures.update(said.counts)
-        totals.untested = self._untested_before + collections.Counter(said.untested)
-        silent = frozenset(said.silent)
-        totals.silent = silent if totals.silent is None else totals.silent & silent

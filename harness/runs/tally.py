@@ -35,6 +35,13 @@ class Tally:
             idle=said.idle,
         )
 
+    def forget(self, fingerprint: str, *, notes: bool) -> None:
+        """Drop a failure that was the farm's own, and the notes if the job begins again."""
+        for tests in (self._before, self._now):
+            for name, test in tests.items():
+                failures = tuple(one for one in test.failures if one != fingerprint)
+                tests[name] = test._replace(failures=failures, note="" if notes else test.note)
+
     def finished(self) -> list[SuiteTestFinished]:
         """Totals, in the order of the suite."""
         return together([*self._before.values(), *self._now.values()])

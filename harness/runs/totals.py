@@ -5,12 +5,16 @@ from __future__ import annotations
 import collections
 import dataclasses
 
+from fuzzfarm.harness.children.messages import Progress
+
 
 @dataclasses.dataclass(slots=True)
 class Totals:
     """Counts over all workers of the job; edges and features are the best of them."""
 
     executions: int = 0
+    repeated: int = 0
+    """Executions before the job last began again, without the code that broke them."""
     blocked: int = 0
     """Executions that ended at an attempt that the sandbox blocked."""
     edges: int = 0
@@ -28,3 +32,31 @@ class Totals:
     """Failing executions, by fingerprint."""
     untested: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """Executions that gave no verdict, by reason."""
+    _untested_before: collections.Counter[str] = dataclasses.field(
+        default_factory=collections.Counter
+    )
+
+    def begin_worker(self) -> None:
+        """Note that another process of the job begins to count from zero."""
+        self._untested_before = self.untested
+
+    def begin_again(self) -> None:
+        """Forget what went wrong so far, because the job starts over with other exclusions."""
+        self.repeated, self.blocked = self.executions, 0
+        self.failures, self.untested = collections.Counter(), collections.Counter()
+
+    def add(self, progress: Progress, before: int) -> None:
+        """Take in the progress of a worker that began after so many executions of the job."""
+        self.executions = before + progress.executions
+        self.slowest_s = max(self.slowest_s, progress.slowest_s)
+        if progress.sampled >= self.sampled:
+            self.sampled, self.singletons = progress.sampled, progress.singletons
+        self.note, self.scenario, self.is_blind = (
+            progress.note,
+            progress.scenario,
+            progress.is_blind,
+        )
+        self.failures.update(progress.counts)
+        self.untested = self._untested_before + collections.Counter(progress.untested)
+        silent = frozenset(progress.silent)
+        self.silent = silent if self.silent is None else self.silent & silent

@@ -127,3 +127,9 @@ def test_the_progress_of_a_suite_shows_its_scenario(tmp_path):
     done = project.command("run", "mine:one")
     assert "mine:one@own: scenario slow (1 of 1), 0 crashes" in done.stderr
     assert "0 branches" not in done.stderr
+
+
+def test_a_death_in_the_last_execution_is_a_crash(tmp_path):
+    code = "import os\ndef check(data, subject):\n    if data: os.abort()"
+    run = write_target(tmp_path, FUZZ, code).run("mine", executions=2)
+    assert (run.code, [crash["kind"] for crash in run.of("CrashFound")]) == (1, ["death"])

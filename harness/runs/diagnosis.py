@@ -1,0 +1,160 @@
+"""Establishes whether instrumentation causes one failure, and which code must run without it."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import shutil
+from collections.abc import Generator
+from typing import Final
+
+from fuzzfarm.harness.children.exclusions import EVERYTHING, LISTING
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.runs.culprits import Candidates, Names, Search
+
+REPEATS: Final = 5
+"""Executions that must all fail with instrumentation, and as many that must all pass without."""
+FEW_REPEATS: Final = 2
+"""The same where each one takes long, as a hang does."""
+LOAD: Final = "load"
+"""The kind of failure of a job that cannot be loaded."""
+SETUP: Final = "setup"
+"""The kind of failure of a test that cannot be set up."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Experiment:
+    """One new process with these exclusions, in which each of `times` executions is to pass, or
+    each to fail."""
+
+    excluded: Names
+    passes: bool = True
+    times: int = 1
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Symptom:
+    """A failure that instrumentation may have caused, with the job as it was at the time."""
+
+    job: Job
+    failure: Failure
+    data: bytes | None
+    """The input; None if the failure is that the job cannot be loaded."""
+    genuine: str | None = None
+    """The fingerprint of another failure that the input has without instrumentation."""
+
+    @property
+    def is_tried(self) -> bool:
+        """Whether the failure is known not to occur without instrumentation."""
+        return self.failure.kind not in (LOAD, SETUP)
+
+
+class Diagnosis:
+    """The experiments for one symptom; `job` has the exclusions that apply by now."""
+
+    def __init__(self, symptom: Symptom, job: Job, folder: pathlib.Path, *, steady: bool) -> None:
+        """Begin the first experiment. With `steady`, only hangs are judged by a clock."""
+        self._symptom = symptom
+        self._job = job
+        self._data = symptom.data
+        self._folder = folder
+        self._steady = steady
+        self._search: Search | None = None
+        self._replayer: Replayer | None = None
+        self._steps = self._experiments()
+        self._experiment = next(self._steps)
+        self._done = 0
+        self.is_cause = False
+        """Whether instrumentation is the cause, as far as is known by now."""
+        self._begin()
+
+    @property
+    def names(self) -> Names:
+        """The further exclusions that make the failure disappear; none if the job has them."""
+        return self._search.names if self._search is not None else ()
+
+    @property
+    def fds(self) -> tuple[int, ...]:
+        """Descriptors to wait on."""
+        return self._replayer.fds if self._replayer is not None else ()
+
+    def poll(self) -> bool:
+        """Continue without blocking, and return whether the diagnosis is complete."""
+        result = self._result()
+        if result is None:
+            return False
+        self.close()
+        try:
+            self._experiment = self._steps.send(result)
+        except StopIteration:
+            return True
+        self._begin()
+        return False
+
+    def close(self) -> None:
+        """End the current experiment."""
+        if self._replayer is not None:
+            self._replayer.close()
+            self._replayer = None
+
+    def _experiments(self) -> Generator[Experiment, bool, None]:
+        failure, is_tried = self._symptom.failure, self._symptom.is_tried
+        before, current = self._symptom.job.uninstrumented, self._job.uninstrumented
+        times = FEW_REPEATS if failure.kind == "hang" or not is_tried else REPEATS
+        # The first experiment is the one that is likeliest to clear the instrumentation.
+        fails = Experiment(before, passes=False, times=times)
+        if is_tried and not (yield fails):
+            return
+        if current != before and (yield Experiment(current, times=times)):
+            self.is_cause = True
+            return
+        if not (yield Experiment((EVERYTHING,), times=times)):
+            return
+        listing = self._folder / LISTING
+        text = listing.read_text(encoding="utf-8", errors="replace") if listing.exists() else ""
+        search = Search(Candidates.read(text, failure.text or failure.message), current)
+        if not search.names or not (is_tried or (yield fails)):
+            return
+        self._search, self.is_cause = search, True
+        steps = search.steps()
+        try:
+            names = next(steps)
+            while True:
+                names = steps.send((yield Experiment((*current, *names))))
+        except StopIteration:
+            pass
+        # Forks share whatever was decided at the import, so only new processes rule out luck.
+        self.is_cause = (yield Experiment(current, passes=False)) and (
+            yield Experiment((*current, *search.names), times=FEW_REPEATS)
+        )
+
+    def _begin(self) -> None:
+        shutil.rmtree(self._folder, ignore_errors=True)
+        job = dataclasses.replace(self._job, uninstrumented=self._experiment.excluded)
+        self._replayer = Replayer(job, self._folder, steady=self._steady, instrumented=True)
+        self._done = 0
+        if self._data is None:
+            self._replayer.prepare()
+        else:
+            self._replayer.submit(self._data)
+
+    def _result(self) -> bool | None:
+        """Return whether the experiment went as expected; None while it is running."""
+        replayer, experiment = self._replayer, self._experiment
+        assert replayer is not None, "a diagnosis that is over is not polled"
+        if self._data is None:
+            loaded = replayer.poll_loaded()
+            return None if loaded is None else loaded == experiment.passes
+        outcome = replayer.poll()
+        if outcome is None:
+            return None
+        passed = outcome.fingerprint in (None, self._symptom.genuine)
+        if outcome.refused is not None or passed != experiment.passes:
+            return False
+        self._done += 1
+        if self._done == experiment.times:
+            return True
+        replayer.submit(self._data)
+        return None
