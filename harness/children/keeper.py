@@ -57,7 +57,8 @@ class Keeper:
             return None
         key = path_of(error)
         known = self._fingerprint_of.get(key)
-        if known is not None and not self._improves(known, len(data)):
+        # `mark_of` may know a fingerprint of which nothing was kept yet.
+        if known in self._smallest and not self._improves(known, len(data)):
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
         failure = from_exception(error)
