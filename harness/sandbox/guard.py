@@ -20,6 +20,7 @@ from typing import Any, Final
 from fuzzfarm.harness.sandbox import addresses, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
+from fuzzfarm.targets.unpatched import Patches
 
 BLOCKED: Final = "the sandbox blocked an attempt to"
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
@@ -69,7 +70,8 @@ class Guard:
         def hook(event: str, arguments: tuple[Any, ...]) -> None:
             if event in checks and self._active:
                 try:
-                    checks[event](*arguments)
+                    with Patches():  # a test may have replaced the functions that resolve paths
+                        checks[event](*arguments)
                 except (OSError, ValueError, TypeError) as error:
                     # Other errors come from a malformed argument, which the call rejects itself.
                     if BLOCKED in str(error):

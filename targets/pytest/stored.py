@@ -1,4 +1,7 @@
-"""A test case of a suite as bytes: the test's id, a NUL, and its choices as Hypothesis does."""
+"""A test case of a suite as bytes: the test's ID, a NUL, and the choices in Hypothesis's format.
+
+For a `@given` function inside a plain test, a unit separator and the call's label follow the ID.
+"""
 
 from __future__ import annotations
 
@@ -8,20 +11,31 @@ from typing import Any
 from fuzzfarm.targets import hypotheses
 
 _END = b"\0"
+_INNER = "\x1f"
 
 
-def stored(test: str, choices: bytes) -> bytes:
-    """The bytes of a test case of the test with this id."""
-    return test.encode("utf-8", "surrogatepass") + _END + choices
+def stored(test: str, choices: bytes, label: str = "") -> bytes:
+    """Return the bytes of a test case of this test, or of the call in it that has this label."""
+    name = f"{test}{_INNER}{label}" if label else test
+    return name.encode("utf-8", "surrogatepass") + _END + choices
 
 
 def test_of(data: bytes) -> str | None:
-    """Id of the test that a test case is for; None when the bytes are no test case."""
+    """Return the ID of the test that a test case is for; None if the bytes are no test case."""
+    return _name_of(data).partition(_INNER)[0] or None
+
+
+def label_of(data: bytes) -> str:
+    """Return the label of the inner call that a test case is for; empty if there is none."""
+    return _name_of(data).partition(_INNER)[2]
+
+
+def _name_of(data: bytes) -> str:
     name, end, _ = data.partition(_END)
     try:
-        return name.decode("utf-8", "surrogatepass") if end and name else None
+        return name.decode("utf-8", "surrogatepass") if end else ""
     except UnicodeDecodeError:
-        return None
+        return ""
 
 
 def choices_of(data: bytes) -> Sequence[Any] | None:

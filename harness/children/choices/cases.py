@@ -54,7 +54,9 @@ class Case:
 
     def __init__(self, state: Any) -> None:
         self._state = state
-        self._unfit: tuple[type[BaseException], ...] = (UnsatisfiedAssumption, *skips())
+        self._skips = skips()
+        self.skipped = ""
+        """The reason that the test gave when it last skipped a test case."""
         known = inspect.signature(self._state.execute_once).parameters
         # Named so since 2026, `print_example` before.
         self._printing = {name: True for name in known if name.startswith("print_")}
@@ -110,7 +112,10 @@ class Case:
                 strays.raise_first()
         except StopTest:
             return data.status
-        except self._unfit:
+        except UnsatisfiedAssumption:
+            return Status.INVALID
+        except self._skips as skip:
+            self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
             return Status.INVALID
         return Status.VALID
 

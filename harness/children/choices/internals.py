@@ -5,6 +5,8 @@ changes of these shows in one test, `test_internals.py`; nothing else of the far
 names.
 """
 
+import functools
+import inspect
 import random
 import sys
 import types
@@ -13,6 +15,7 @@ from typing import Any, Final
 
 from hypothesis import control
 from hypothesis.core import encode_failure
+from hypothesis.internal import charmap
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.conjecture.choice import ChoiceNode, ChoiceT, choice_permitted
 from hypothesis.internal.conjecture.data import ConjectureData, DataObserver, Status
@@ -24,6 +27,8 @@ from hypothesis.internal.entropy import get_seeder_and_restorer
 from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
+
+from fuzzfarm.targets.unpatched import unpatched
 
 ITEM: Final = calc_label_from_name("one more from many()")
 """Label of the span of one item of a list, set or dictionary, and of the choice that ends them."""
@@ -68,6 +73,17 @@ def spare_random_states(state: Any) -> None:
         vars(control)["random"] = types.SimpleNamespace(**{**vars(random), "getstate": tuple})
 
 
+@functools.cache
+def protect_unicode_tables() -> tuple[types.CodeType, ...]:
+    """Make Hypothesis cache its Unicode tables on the real disk; return the code that builds them.
+
+    Building them takes seconds of the first test case that draws a text, which is no hang.
+    """
+    builders = {name: getattr(charmap, name) for name in ("charmap", "intervals_from_codec")}
+    vars(charmap).update({name: unpatched(builder) for name, builder in builders.items()})
+    return tuple(inspect.unwrap(builder).__code__ for builder in builders.values())
+
+
 __all__ = [
     "ITEM",
     "ChoiceNode",
@@ -85,6 +101,7 @@ __all__ = [
     "encode_failure",
     "function_digest",
     "nicerepr",
+    "protect_unicode_tables",
     "providers",
     "rules_of",
     "sort_key",

@@ -6,7 +6,6 @@ are short, so that each of hundreds of tests has one soon.
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import os
 import pathlib
@@ -17,25 +16,31 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.children import last_input, life, limits
+from fuzzfarm.harness.children import last_input, life, limits, omissions
 from fuzzfarm.harness.children.backlog import Item
 from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.choices import questions
 from fuzzfarm.harness.children.choices.__main__ import REPORT_S
 from fuzzfarm.harness.children.choices.cases import Case
 from fuzzfarm.harness.children.choices.feedback import Feedback
+from fuzzfarm.harness.children.choices.inner import InnerCalls, SuiteCase
+from fuzzfarm.harness.children.choices.internals import function_digest, protect_unicode_tables
 from fuzzfarm.harness.children.choices.provider import Recorder
 from fuzzfarm.harness.children.choices.search import Search, Surroundings, words
 from fuzzfarm.harness.children.choices.shelf import Shelf
+from fuzzfarm.harness.children.choices.tested import Tested
 from fuzzfarm.harness.children.clock import now_s
 from fuzzfarm.harness.children.keeper import Keeper
 from fuzzfarm.harness.children.loading import Loaded
-from fuzzfarm.harness.children.messages import Broke, Over, Progress, Test
-from fuzzfarm.harness.children.schedule import Account, charge, pick, pulls
+from fuzzfarm.harness.children.messages import Broke, Over, Progress
+from fuzzfarm.harness.children.schedule import charge, pick, pulls
 from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.children.watch import Watch
-from fuzzfarm.targets.pytest.stored import choices_of, stored, test_of
-from fuzzfarm.targets.pytest.suite import Ended, TestSuite
+from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.pytest.stored import choices_of, label_of, stored, test_of
+from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.unpatched import unpatched
 
 FIRST_S: Final = 0.05
 """Wall seconds of a test's first turn; each one lasts twice as long as the one before."""
@@ -44,37 +49,6 @@ MOST_DOUBLINGS: Final = 10
 GOLDEN: Final = 0.618
 DEATHS: Final = 5
 """A test that ended so many processes has no more turns."""
-
-
-@dataclasses.dataclass(slots=True)
-class Tested:
-    """What one test did in this process. `note` says what is wrong around its test cases."""
-
-    name: str
-    account: Account = dataclasses.field(default_factory=Account)
-    active_s: float = 0.0
-    """Wall seconds of its turns."""
-    turns: int = 0
-    search: Search | None = None
-    note: str = ""
-    meant: bool = False
-    """The suite itself says that it does not run, as a mark does."""
-    over: bool = False
-    """Whether it has no more turns."""
-    waiting: list[Item] = dataclasses.field(default_factory=list)
-    """Stored test cases to run first."""
-    marks: set[str] = dataclasses.field(default_factory=set)
-    """Fingerprints of what failed outside of test cases."""
-
-    @property
-    def failures(self) -> list[str]:
-        """Fingerprints of all that failed."""
-        return sorted(self.marks | (self.search.marks if self.search else set()))
-
-    @property
-    def features(self) -> int:
-        """Distinct features that it showed."""
-        return 0 if self.search is None else self.search.explorer.pool.features
 
 
 class SuiteEngine:
@@ -98,8 +72,13 @@ class SuiteEngine:
         )
         self._now_s = self._around.clock(now_s)
         self._tests = [Tested(name) for name in self._suite.tests]
+        for test in self._tests:
+            if self._suite.is_plain(test.name):
+                test.inner = InnerCalls(self._suite, test.name, self._keeper.mark_of)
         self._by_name = {test.name: test for test in self._tests}
         for name, count in deaths.items():
+            if name in self._by_name:
+                self._by_name[name].has_died = True
             if count >= DEATHS and name in self._by_name:
                 self._by_name[name].note = f"has no more turns: it ended {count} processes"
                 self._by_name[name].over = True
@@ -115,6 +94,7 @@ class SuiteEngine:
             Case.execute.__code__,
             self._on_tick,
             spec.known_hangs,
+            outside=protect_unicode_tables(),
         )
 
     def _on_tick(self) -> None:
@@ -125,9 +105,10 @@ class SuiteEngine:
             self._reported_s = now
             self.report()
 
+    @unpatched  # a timer calls it in the middle of a test case
     def report(self) -> None:
         """Say where this process stands."""
-        rarities = [test.search.explorer.rarity for test in self._tests if test.search is not None]
+        rarities = [it.explorer.rarity for test in self._tests for it in test.searches.values()]
         progress = Progress(
             executions=self._around.executions,
             slowest_s=self._watch.slowest_s,
@@ -148,6 +129,8 @@ class SuiteEngine:
         self._watch.start()
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.say_ready()
+        for reason, names in self._suite.left_out.items():
+            omissions.report("test", names, reason)
         for data in self._shelf.begin():
             self._sort(Item("", data, needed=True))
         for item in self._shelf.first():
@@ -165,12 +148,15 @@ class SuiteEngine:
         ended = self._suite.close()
         if last is not None:
             self._tell(self._keep(last, ended))
+        if last is not None and not any(test.has_tested for test in self._tests):
+            self._channel.say(last.message()._replace(idle=True))  # the run must not pass
         if chosen is None:
             self._channel.say(Over())
         self._shelf.say()
         self.report()
         os._exit(0)
 
+    @unpatched
     def _stop(self, _number: int, _frame: object) -> None:
         """Let the turn end, so that fixtures are torn down; the second time at once."""
         if self._around.stopping:
@@ -196,20 +182,25 @@ class SuiteEngine:
 
         explored = False
 
-        def body(state: Any) -> None:
+        def explore(label: str, case: SuiteCase) -> None:
             nonlocal explored
             explored = True
             try:
-                self._explore(test, state, self._now_s() + limit_s)
+                self._explore(test, label, case, limit_s)
             except BaseException:  # our own bug: pytest would make it one of the test
                 self._channel.say(Broke(traceback.format_exc()))
                 os._exit(life.BROKE)
 
+        def body(call: Call) -> None:
+            explore(call.label, SuiteCase(call.state, self._suite.patches))
+
         if self._around.memory is not None:  # its fixtures may end the process
             Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
-        ended = self._suite.turn(
-            test.name, body, after.name if after else None, explicit=test.turns == 0
-        )
+        following = after.name if after else None
+        if test.inner is None:
+            ended = self._suite.turn(test.name, body, following, lambda _: test.turns == 0)
+        else:
+            ended = test.inner.turn(explore, following)
         test.turns += 1
         test.active_s += now_s() - real_s
         pull = pulls([other.account for other in self._tests])[self._tests.index(test)]
@@ -222,15 +213,7 @@ class SuiteEngine:
     def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
         """What happened outside of test cases; a test that runs none has no more turns."""
         self._keep(test, ended)
-        if explored:
-            return
-        test.over = ended.error is None or bool(ended.reason) or test.turns > 1
-        if ended.reason:
-            test.note, test.meant = ended.reason, ended.meant
-        elif ended.error is None:
-            test.note = "Hypothesis runs no test case of it"
-        elif test.over:  # the first time, it may have been an explicit example
-            test.note = "fails before its first test case"
+        test.review(ended, explored=explored)
 
     def _keep(self, test: Tested, ended: Ended) -> Tested:
         """A failure around test cases, with the last one of them: it may be what led there.
@@ -241,32 +224,40 @@ class SuiteEngine:
             return test
         test = self._by_name.get(ended.test, test)
         last = last_input.read(pathlib.Path(self._spec.folder)) or b""
-        data = last if test_of(last) == test.name else stored(test.name, b"")
+        is_of_case = test_of(last) == test.name and not (test.inner and ended.in_call)
+        data = last if is_of_case else stored(test.name, b"")
         self._keeper.keep(ended.error, data)
         test.marks.add(self._keeper.mark_of(ended.error))
         return test
 
-    def _explore(self, test: Tested, state: Any, until_s: float) -> None:
-        """Run the test cases of one turn."""
-        case = Case(state)
-        if test.search is None:
-            name = stored(test.name, b"")
-            save = _saving(state)
-            test.search = Search(
+    def _explore(self, test: Tested, label: str, case: SuiteCase, limit_s: float) -> None:
+        """Run the test cases of one call. All calls of a test share the `limit_s` of its turn."""
+        if label not in test.searches:
+            name = stored(test.name, b"", label)
+            save = _saving(case.state)
+            test.searches[label] = Search(
                 case, self._around, self._rng, name, lambda choices: name + choices, save
             )
-        search = self._current = test.search
+        search = self._current = test.searches[label]
         search.explorer.case = case
+        until_s = self._now_s() + limit_s / len(test.searches)
         half_s = (self._now_s() + until_s) / 2  # for its corpus, which may be large
         if self._around.steady:
             half_s = float("inf")  # all of it belongs to what is run
-        while test.waiting and self._now_s() < half_s and not self._around.stopping:
-            item = test.waiting.pop()
+
+        def goes_on(end_s: float) -> bool:
+            return self._now_s() < end_s and not self._around.stopping and case.held is None
+
+        if case.first is not None:
+            search.replay(case.first)
+        waiting, before = test.waiting.get(label, []), search.explorer.executions
+        while waiting and goes_on(half_s):
+            item = waiting.pop()
             choices = choices_of(item.data)
             if choices is not None:
                 self._shelf.judge(item, search, added=search.replay(choices))
-        explorer = search.explorer  # who was set up tries something, however short the time is
-        while not explorer.executions or (self._now_s() < until_s and not self._around.stopping):
+        # A call that was set up tries something, however short the time is.
+        while search.explorer.executions == before or goes_on(until_s):
             kept = search.step()
             if kept is not None:
                 self._shelf.store(kept)
@@ -276,24 +267,13 @@ class SuiteEngine:
         """Keep a stored test case for the next turns of its test."""
         test = self._by_name.get(test_of(item.data) or "")
         if test is not None:
-            test.waiting.append(item)
+            test.waiting.setdefault(label_of(item.data), []).append(item)
 
     def _tell(self, test: Tested) -> None:
-        search = test.search
-        executions = 0 if search is None else search.explorer.executions
-        said = Test(
-            name=test.name,
-            executions=executions,
-            active_s=round(test.active_s, 3),
-            features=test.features,
-            failures=tuple(test.failures),
-            note=test.note or ("" if search is None else search.warning),
-            idle=bool(test.turns and not executions and not test.failures and not test.meant),
-        )
-        self._channel.say(said)
+        self._channel.say(test.message())
 
     def _say(self, what: str) -> None:
-        pools = [test.search.explorer.pool for test in self._tests if test.search is not None]
+        pools = [it.explorer.pool for test in self._tests for it in test.searches.values()]
         line = (
             f"#{self._around.executions}\t{what} cov: {sum(pool.branches for pool in pools)} "
             f"ft: {sum(pool.features for pool in pools)} corp: {sum(map(len, pools))}\n"
@@ -309,8 +289,6 @@ def _share(job: str, count: int) -> int:
 
 def _saving(state: Any) -> Callable[[bytes], None]:
     """Puts a failing test case where `pytest` finds it again: into the test's own database."""
-    from fuzzfarm.harness.children.choices.internals import function_digest
-
     key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
     key = function_digest(state.test) if key is None else key
     database = state.settings.database

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import signal
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from fuzzfarm.harness.children.choices import told
 from fuzzfarm.harness.children.choices.cases import Case
-from fuzzfarm.targets.pytest.stored import choices_of, test_of
+from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.pytest.stored import choices_of, label_of, test_of
 from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.unpatched import unpatched
 
 
 class OfSuite:
@@ -26,8 +30,12 @@ class OfSuite:
         """Run the test case that `stored` describes; say how to run it by Hypothesis alone, and
         what runs."""
 
+        say = unpatched(say)  # it writes a file while the test case runs
+
         def narrate(case: Case, state: Any, choices: Sequence[Any]) -> None:
             say(f"{test_of(stored)}")
+            if label := label_of(stored):
+                say(f"# for the call of {label} in this test:")
             say(told.reproduce_failure(choices))
             with told.examples(state, say):
                 case.narrate(choices, say)
@@ -38,18 +46,60 @@ class OfSuite:
         test, choices = test_of(stored), choices_of(stored)
         if test is None or test not in self._suite.tests:
             return
+        label, is_plain = label_of(stored), self._suite.is_plain(test)
         raised: BaseException | None = None
+        reached = False
 
-        def body(state: Any) -> None:
-            nonlocal raised
-            if choices is None:
-                return
-            try:
-                run(Case(state), state, choices)
-            except BaseException as error:  # it must not pass through pytest, which reports it
-                raised = error
+        def body(call: Call) -> None:
+            nonlocal raised, reached
+            if choices is None and is_plain and not label:  # the code around the calls failed
+                _run_unwatched(call)
+            elif choices is not None and call.label == label:
+                reached = True
+                try:
+                    with self._suite.patches.applied():
+                        run(Case(call.state), call.state, choices)
+                except BaseException as error:  # it must not pass through pytest, which reports it
+                    raised = error
 
-        ended = self._suite.turn(test, body, explicit=choices is None)
-        error = raised or ended.error
+        ended = self._suite.turn(test, body, None, lambda _: choices is None and not label)
+        if label and choices is not None and not reached:
+            ended = self._after_earlier_calls(test, label, body)
+        # The code around an inner call may rely on all the test cases that were not run.
+        error = raised or (None if label and ended.in_call else ended.error)
         if error is not None:
             raise error
+
+    def _after_earlier_calls(self, test: str, label: str, target: Callable[[Call], None]) -> Ended:
+        """Run a test that only reaches the call `label` if Hypothesis really runs the earlier ones.
+
+        An earlier call that fails the test is skipped in the next attempt.
+        """
+        failing: set[str] = set()
+        reached = False
+
+        def is_needed(other: str) -> bool:
+            return not reached and other != label and other not in failing
+
+        def body(call: Call) -> None:
+            nonlocal reached
+            if is_needed(call.label):
+                _run_unwatched(call)
+            reached = reached or call.label == label
+            target(call)
+
+        while True:
+            ended = self._suite.turn(test, body, None, is_needed)
+            escaped = ended.calls.escaped(ended.error) if ended.calls else None
+            if reached or escaped is None or escaped in failing:
+                return ended
+            failing.add(escaped)
+
+
+def _run_unwatched(call: Call) -> None:
+    """Run Hypothesis's own engine, whose many test cases may exceed the time limit for one."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGVTALRM})
+    try:
+        call.run_as_usual()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)

@@ -1,0 +1,150 @@
+"""Undoes a test's patches of the standard library for as long as the farm's own code runs.
+
+Tests replace `open`, `os`, `pathlib` and the clocks, with pyfakefs, freezegun or `mock.patch`. The
+farm works in the same process, and has to write real files and read real clocks. It must not call
+a mock either, because the test may count the calls.
+
+Nothing is undone before the first call of `remember`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import operator
+import pathlib
+import sys
+import types
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final, ParamSpec, TypeVar
+
+_STANDARD: Final = (
+    *("os", "posixpath", "genericpath", "io", "pathlib", "pathlib._local", "tempfile", "fcntl"),
+    *("time", "json", "hashlib", "gzip", "linecache", "tokenize", "traceback"),
+)
+"""Modules that the farm calls while a test is set up."""
+_BUILT_IN: Final = ("open", "print")
+_IMPORTERS: Final = (
+    "fuzzfarm.",
+    *("hypothesis.database", "hypothesis.configuration", "hypothesis.internal.charmap"),
+)
+"""Modules whose imported names pyfakefs and freezegun replace as well."""
+_IMPORTED: Final = (types.ModuleType, types.FunctionType, types.BuiltinFunctionType, type)
+_DELETED: Final = object()
+
+_P = ParamSpec("_P")
+_R = TypeVar("_R")
+_Patch = tuple[Callable[[str, Any], None], str, Any]
+"""A function that sets or deletes a name, the name, and the value that the test gave it."""
+
+
+class _Namespace:
+    """The original values of some names in a module, a class or a dictionary."""
+
+    def __init__(self, owner: Any, names: Iterable[str]) -> None:
+        self._owner = owner
+        self._now: Mapping[str, Any] = owner if isinstance(owner, dict) else vars(owner)
+        self._originals = {name: self._now[name] for name in names}
+        self._read = operator.itemgetter(*self._originals)
+        self._values = self._read(self._now)
+
+    def restore(self, patches: list[_Patch]) -> None:
+        """Give each name its original value, and add the replaced values to `patches`."""
+        try:
+            if self._read(self._now) == self._values:  # the usual case, at the speed of C
+                return
+        except KeyError:
+            pass
+        for name, original in self._originals.items():
+            value = self._now.get(name, _DELETED)
+            if value is not original:
+                patches.append((self._set, name, value))
+                self._set(name, original)
+
+    def _set(self, name: str, value: Any) -> None:
+        owner = self._owner
+        if value is _DELETED:
+            (operator.delitem if isinstance(owner, dict) else delattr)(owner, name)
+        else:
+            (operator.setitem if isinstance(owner, dict) else setattr)(owner, name, value)
+
+
+_standard: Final[list[_Namespace]] = []
+_importers: Final[list[_Namespace]] = []
+_known: Final[set[str]] = set()
+
+
+def remember() -> None:
+    """Record the originals in modules that are new since the last call. No patch may be applied."""
+    if not _standard:
+        modules = [name for name in _STANDARD if name in sys.modules]
+        _standard.append(_Namespace(vars(sys.modules["builtins"]), _BUILT_IN))
+        _standard.append(_Namespace(sys.modules, modules))
+        methods = [name for name in vars(pathlib.Path) if not name.startswith("_")]
+        _standard.append(_Namespace(pathlib.Path, methods))
+        for name in modules:
+            _add(_standard, sys.modules[name], lambda _: True)
+    for name in sys.modules.keys() - _known:
+        _known.add(name)
+        if name.startswith(_IMPORTERS) and ".tests." not in name:
+            _add(_importers, sys.modules[name], _is_from_standard)
+
+
+def _add(namespaces: list[_Namespace], module: object, wanted: Callable[[Any], bool]) -> None:
+    now = getattr(module, "__dict__", {})
+    names = [name for name, it in now.items() if issubclass(type(it), _IMPORTED) and wanted(it)]
+    if names:
+        namespaces.append(_Namespace(now, names))
+
+
+def _is_from_standard(value: Any) -> bool:
+    home = value.__name__ if isinstance(value, types.ModuleType) else value.__module__
+    return home in _STANDARD or home == "posix"
+
+
+class Patches:
+    """A context in which the patches are undone. `applied` has them in effect again inside it."""
+
+    def __init__(self) -> None:
+        self._undone: list[_Patch] = []
+
+    def undo(self) -> None:
+        """Restore the originals, and keep what replaced them."""
+        before = len(self._undone)
+        for namespace in _standard:
+            namespace.restore(self._undone)
+        if len(self._undone) > before:
+            for namespace in _importers:
+                namespace.restore(self._undone)
+
+    def apply(self) -> None:
+        """Put back what `undo` took away."""
+        undone, self._undone = self._undone, []
+        for assign, name, value in undone:
+            assign(name, value)
+
+    def __enter__(self) -> None:
+        self.undo()
+
+    def __exit__(self, *_error: object) -> None:
+        self.apply()
+
+    @contextlib.contextmanager
+    def applied(self) -> Iterator[None]:
+        """Run the test's code with its patches, including those that it adds or removes."""
+        self.apply()
+        try:
+            yield
+        finally:
+            self.undo()
+
+
+def unpatched(function: Callable[_P, _R]) -> Callable[_P, _R]:
+    """Decorate a function of the farm that may be called from inside a test case."""
+
+    @functools.wraps(function)
+    def call(*arguments: _P.args, **named: _P.kwargs) -> _R:
+        with Patches():
+            return function(*arguments, **named)
+
+    return call
