@@ -84,10 +84,10 @@ def remember() -> None:
         _standard.append(_Namespace(pathlib.Path, methods))
         for name in modules:
             _add(_standard, sys.modules[name], lambda _: True)
-    for name in sys.modules.keys() - _known:
-        _known.add(name)
-        if name.startswith(_IMPORTERS) and ".tests." not in name:
-            _add(_importers, sys.modules[name], _is_from_standard)
+    for new in sys.modules.keys() - _known:
+        _known.add(new)
+        if new.startswith(_IMPORTERS) and ".tests." not in new:
+            _add(_importers, sys.modules.get(new), _is_from_standard)
 
 
 def _add(namespaces: list[_Namespace], module: object, wanted: Callable[[Any], bool]) -> None:

@@ -69,6 +69,13 @@ def test_a_later_inner_function_replays_and_minimizes(inner: tuple[Farm, Done]) 
     assert "@example(number=201)" in farm.fuzz("replay", crash).stdout
 
 
+def test_no_example_is_offered_that_is_not_python(inner: tuple[Farm, Done]) -> None:
+    """One argument prints as `<object object at 0x…>`, which cannot be pasted above a test."""
+    farm, _ = inner
+    shown = farm.fuzz("replay", confirmed(farm)["TimeoutError in test_inner.test_async"]).stdout
+    assert ("@reproduce_failure(" in shown, "@example(" in shown) == (True, False)
+
+
 def test_plain_tests_without_hypothesis_are_not_run(inner: tuple[Farm, Done]) -> None:
     """Each of them would create a file."""
     farm, _ = inner
@@ -118,6 +125,9 @@ def test_a_test_that_skips_every_test_case_is_named_as_skipped(tmp_path: pathlib
 
 def test_patches_apply_to_the_test_and_not_to_the_farm(tmp_path: pathlib.Path) -> None:
     """The tests assert that they see their fakes, and that the farm has not touched them."""
+    # The sandbox's guard resolves the paths that a test writes to.
+    sandbox = "[tool.fuzzfarm.sandbox]\ntests = true\n"
+    (tmp_path / "pyproject.toml").write_text(sandbox, encoding="utf-8")
     farm, done = hunt(tmp_path, "test_patched.py", PATCHED_BUGS)
     assert confirmed(farm).keys() == PATCHED_BUGS, done.stdout + done.stderr
     databases = {path.parent for path in (tmp_path / ".hypothesis" / "examples").glob("*/*")}

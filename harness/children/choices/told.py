@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import contextlib
 import functools
 import inspect
@@ -26,7 +27,8 @@ def reproduce_failure(choices: Sequence[Any]) -> str:
 def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
     """While it lasts, `say` the decorator `@example` of each test case before its test runs.
 
-    Says nothing where values are drawn within the test, which no decorator can give.
+    There is no such decorator for values that are drawn within the test, or whose `repr` is not
+    Python code.
     """
     given = state.stuff.given_kwargs
     test = state.test
@@ -37,7 +39,7 @@ def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
         if not interactive:
             bound = inspect.signature(test).bind(*arguments, **named).arguments
             shown = ", ".join(f"{name}={nicerepr(bound[name])}" for name in given if name in bound)
-            if shown and len(shown) <= LONGEST:
+            if shown and len(shown) <= LONGEST and _is_python(f"example({shown})"):
                 say(f"@example({shown})")
         return test(*arguments, **named)
 
@@ -53,3 +55,11 @@ def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
 
 def _is_interactive(strategy: Any) -> bool:
     return bool(strategy == st.data())
+
+
+def _is_python(text: str) -> bool:
+    try:
+        ast.parse(text)
+    except (SyntaxError, ValueError):  # ValueError: a NUL, or a lone surrogate
+        return False
+    return True
