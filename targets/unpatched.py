@@ -44,15 +44,17 @@ class _Namespace:
     def __init__(self, owner: Any, names: Iterable[str]) -> None:
         self._owner = owner
         self._now: Mapping[str, Any] = owner if isinstance(owner, dict) else vars(owner)
-        self._originals = {name: self._now[name] for name in names}
-        self._read = operator.itemgetter(*self._originals)
+        self._originals = {name: self._now.get(name, _DELETED) for name in names}
+        # A patch of an inherited method adds a name to the class.
+        self._absent = self._originals.keys() - self._now.keys()
+        self._read = operator.itemgetter(*self._originals.keys() - self._absent)
         self._values = self._read(self._now)
 
     def restore(self, patches: list[_Patch]) -> None:
         """Give each name its original value, and add the replaced values to `patches`."""
         try:
-            if self._read(self._now) == self._values:  # the usual case, at the speed of C
-                return
+            if self._read(self._now) == self._values and self._now.keys().isdisjoint(self._absent):
+                return  # the usual case, at the speed of C
         except KeyError:
             pass
         for name, original in self._originals.items():
@@ -80,7 +82,7 @@ def remember() -> None:
         modules = [name for name in _STANDARD if name in sys.modules]
         _standard.append(_Namespace(vars(sys.modules["builtins"]), _BUILT_IN))
         _standard.append(_Namespace(sys.modules, modules))
-        methods = [name for name in vars(pathlib.Path) if not name.startswith("_")]
+        methods = [name for name in dir(pathlib.Path) if not name.startswith("_")]
         _standard.append(_Namespace(pathlib.Path, methods))
         for name in modules:
             _add(_standard, sys.modules[name], lambda _: True)

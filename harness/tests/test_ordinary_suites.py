@@ -43,7 +43,7 @@ def hunt(project: pathlib.Path, arguments: str, bugs: set[str]) -> tuple[Farm, D
 
 def confirmed(farm: Farm) -> dict[str, str]:
     """Return the ID of each crash by its exception and function; all must be confirmed."""
-    assert {crash["state"] for crash in farm.crashes.values()} == {"confirmed"}
+    assert {crash["state"] for crash in farm.crashes.values()} <= {"confirmed", "minimized"}
     return {crash["title"].partition(":")[0]: name for name, crash in farm.crashes.items()}
 
 

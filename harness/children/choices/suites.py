@@ -8,6 +8,7 @@ from typing import Any
 
 from fuzzfarm.harness.children.choices import told
 from fuzzfarm.harness.children.choices.cases import Case
+from fuzzfarm.harness.children.choices.internals import protect_unicode_tables
 from fuzzfarm.targets.pytest.calls import Call
 from fuzzfarm.targets.pytest.stored import choices_of, label_of, test_of
 from fuzzfarm.targets.pytest.suite import TestSuite
@@ -21,6 +22,7 @@ class OfSuite:
 
     def __init__(self, suite: TestSuite) -> None:
         self._suite = suite
+        protect_unicode_tables()  # or a replay on a fake disk would spend seconds building them
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that `stored` describes; what the test raises escapes."""
