@@ -111,7 +111,7 @@ class Patches:
         self._undone: list[_Patch] = []
 
     def undo(self) -> None:
-        """Restore the originals, and keep what replaced them."""
+        """Restore the originals, and keep what replaced them. This runs after every test case."""
         before = len(self._undone)
         for namespace in _standard:
             namespace.restore(self._undone)
@@ -126,7 +126,9 @@ class Patches:
             assign(name, value)
 
     def __enter__(self) -> None:
-        self.undo()
+        # There is no shortcut here: a signal may arrive when patches are half applied or undone.
+        for namespace in (*_standard, *_importers):
+            namespace.restore(self._undone)
 
     def __exit__(self, *_error: object) -> None:
         self.apply()

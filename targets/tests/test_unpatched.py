@@ -35,3 +35,9 @@ def test_a_deleted_function_comes_back_for_the_farm(monkeypatch: pytest.MonkeyPa
     assert hasattr(os, "fork")
     patches.apply()
     assert not hasattr(os, "fork")
+
+
+def test_a_patch_of_a_farm_module_alone_is_undone() -> None:
+    """A signal handler sees this state while the patches of pyfakefs are half undone."""
+    with mock.patch.object(unpatched, "pathlib"), unpatched.Patches():
+        assert vars(unpatched)["pathlib"] is pathlib
