@@ -17,6 +17,7 @@ from typing import Any, Final
 from fuzzfarm.harness.children import late_imports, omissions
 from fuzzfarm.harness.children.patches import CALLS, Hooks
 from fuzzfarm.harness.children.variants import Source
+from fuzzfarm.targets.unpatched import unpatched
 
 COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
 FOREIGN: Final = "such code is loaded without its source or by another import hook"
@@ -132,6 +133,7 @@ class ProjectFinder(Finder):
         super().__init__(prefixes, rewrite, hooks)
         self._is_own = is_own
 
+    @unpatched
     def wants(self, name: str, path: str) -> bool:
         """Return whether the module in this file belongs to the project or to its workspace."""
         from fuzzfarm.targets.pytest.distribution import is_local_source

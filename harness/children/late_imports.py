@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
 from fuzzfarm.harness.children import counts
+from fuzzfarm.targets.unpatched import unpatched
 
 Function = TypeVar("Function", bound=Callable[..., None])
 _learn: Callable[[], None] | None = None
@@ -20,7 +21,7 @@ _depth = 0
 def begin(learn: Callable[[], None]) -> None:
     """Treat all further imports as late ones, and call `learn` after each."""
     global _learn  # noqa: PLW0603 - imports belong to the process
-    _learn = learn
+    _learn = unpatched(learn)
 
 
 def have_begun() -> bool:

@@ -18,6 +18,7 @@ from fuzzfarm.harness.children.channel import Channel
 from fuzzfarm.harness.children.messages import Growing
 from fuzzfarm.harness.children.usage import Usage
 from fuzzfarm.targets import rows
+from fuzzfarm.targets.unpatched import unpatched
 
 FULL, NEARLY_FULL = 7 / 8, 1 / 2
 """Shares of the room at which a worker is replaced: always, and if an execution fails."""
@@ -99,6 +100,7 @@ class LeakWatch:
         # The stacks and heaps of a few dozen threads fill the address space.
         return "threads" if name == "memory" and grown.threads >= SUSPICIOUS.threads else name
 
+    @unpatched
     def _leave_if_growing(self, share: float, *, failed: bool) -> None:
         name = self._growing(share)
         if name is not None:
@@ -148,6 +150,7 @@ class LeakWatch:
                 self._report(name, rates[1], replaced=False)
                 return
 
+    @unpatched
     def _report(self, name: str, rate: float, *, replaced: bool) -> None:
         inputs, size_bytes = [], 0
         for data in dict.fromkeys(reversed(self._recent)):

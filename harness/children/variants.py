@@ -8,6 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.children import exclusions, jit, monitor, omissions, patches
 from fuzzfarm.harness.children.patches import Hooks
+from fuzzfarm.targets.unpatched import unpatched
 
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
 _PATCHED: Final = "__ATHERIS_INSTRUMENTED__"
@@ -34,6 +35,7 @@ class Source:
         self.codes: list[types.CodeType] = []
         """The instrumented versions so far; the first is the one that was imported."""
 
+    @unpatched
     def instrument(self, hooks: Hooks) -> types.CodeType:
         """Return the code to import, and register this module as the subject's."""
         self._hooks = hooks

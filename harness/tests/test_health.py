@@ -133,3 +133,18 @@ def test_a_death_in_the_last_execution_is_a_crash(tmp_path):
     code = "import os\ndef check(data, subject):\n    if data: os.abort()"
     run = write_target(tmp_path, FUZZ, code).run("mine", executions=2)
     assert (run.code, [crash["kind"] for crash in run.of("CrashFound")]) == (1, ["death"])
+
+
+def test_a_failing_test_that_draws_nothing_is_confirmed(tmp_path):
+    project = write_target(tmp_path, FUZZ, PASSES)
+    (project.folder / "test_constant.py").write_text(
+        "from hypothesis import given, strategies as st\n"
+        "@given(st.just(3))\n"
+        "def test_outer(number): assert number < 3\n"
+        "def test_inner():\n"
+        "    @given(st.none())\n"
+        "    def holds(value): value.upper()\n"
+        "    holds()\n"
+    )
+    run = project.run("test_constant.py", executions=200)
+    assert (run.code, [crash["state"] for crash in run.of("CrashFound")]) == (1, ["confirmed"] * 2)

@@ -39,7 +39,7 @@ def _name_of(data: bytes) -> str:
 
 
 def choices_of(data: bytes) -> Sequence[Any] | None:
-    """Choices of the test case; None when there are none: then only the explicit examples run."""
+    """Return the choices of the test case; None if it has none, as an explicit example has."""
     from hypothesis.database import choices_from_bytes
 
     _, _, choices = data.partition(_END)

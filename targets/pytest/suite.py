@@ -228,16 +228,6 @@ class TestSuite:
             return False
         return _OUTSIDE.isdisjoint(place.relative_to(self.root).parts)
 
-    def modules(self) -> tuple[str, ...]:
-        """The project's modules that are imported, its tests too."""
-        files = ((name, getattr(module, "__file__", None)) for name, module in sys.modules.items())
-        installed = self.installed()
-        return tuple(
-            name
-            for name, file in files
-            if (file and self.is_own(file)) or name.partition(".")[0] in installed
-        )
-
     def installed(self) -> tuple[str, ...]:
         """Top-level modules of the project's own distribution, if it is installed."""
         return own_modules(self.root)

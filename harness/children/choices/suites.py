@@ -56,16 +56,16 @@ class OfSuite:
             nonlocal raised, reached
             if choices is None and is_plain and not label:  # the code around the calls failed
                 _run_unwatched(call)
-            elif choices is not None and call.label == label:
+            elif call.label == label:  # a test case of `just` or `none` has no choices
                 reached = True
                 try:
                     with self._suite.patches.applied():
-                        run(Case(call.state), call.state, choices)
+                        run(Case(call.state), call.state, choices or ())
                 except BaseException as error:  # it must not pass through pytest, which reports it
                     raised = error
 
         ended = self._suite.turn(test, body, None, lambda _: choices is None and not label)
-        if label and choices is not None and not reached:
+        if label and not reached:
             ended = self._after_earlier_calls(test, label, body)
         # The code around an inner call may rely on all the test cases that were not run.
         error = raised or (None if label and ended.in_call else ended.error)
