@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pathlib
+import re
 from collections.abc import Callable, Iterable
 from typing import Final
 
@@ -12,10 +14,9 @@ from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED, Policy, Rules
 
-DEVICES: Final = tuple(
-    f"/dev/{name}" for name in ("null", "zero", "full", "random", "urandom", "ptmx", "pts", "shm")
-)
-"""Devices that ordinary programs write to. `multiprocessing` keeps its locks in /dev/shm."""
+DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
+"""Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in
+`shm`, simulated networks use `net/tun`, and the last three are GPUs."""
 
 
 class Sandbox:
@@ -64,7 +65,7 @@ class Sandbox:
         """Have the kernel enforce the rules if it can; return the rules that are in effect."""
         policy = self.policy
         shared = [f"{policy.root}/{name}" for name in (SHARED, ATTEMPTS)]
-        ours = [os.path.realpath(path) for path in (str(self.base), *shared, *DEVICES, *own)]
+        ours = [os.path.realpath(path) for path in (str(self.base), *shared, *_devices(), *own)]
         rules = Rules([*policy.write, *ours], policy.protect)
         if not policy.kernel or landlock.abi() < landlock.MINIMUM_ABI:
             return rules
@@ -81,3 +82,7 @@ class Sandbox:
             self._recorded.add((action, scope))
             attempt = attempts.Attempt(self.job, action, resource, setting, self.current_input())
             attempts.record(self.policy.root, attempt, scope)
+
+
+def _devices() -> list[str]:
+    return [str(path) for path in pathlib.Path("/dev").glob("*") if DEVICES.fullmatch(path.name)]
