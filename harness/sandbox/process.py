@@ -13,6 +13,7 @@ from fuzzfarm.harness.sandbox import attempts, landlock, mounts, seccomp
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED, Policy, Rules
+from fuzzfarm.targets import connects
 
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
 """Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in
@@ -38,6 +39,7 @@ class Sandbox:
         rules = Rules(["/"]) if everywhere else self._restrict_files(own)
         if policy.kernel and not policy.network and landlock.abi() >= landlock.MINIMUM_ABI:
             seccomp.install(policy.root)
+            connects.defer_signals()
         self._folders.enter()
         if not (everywhere and policy.network):
             self._guard = Guard(policy, rules, self._folders.original, self._report)

@@ -42,8 +42,9 @@ _SOCKET: Final = "monitor"
 _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
 _ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
 _SET_FILTER: Final = 1
-_FLAGS: Final = 4 | 8
-"""SPEC_ALLOW, without which some kernels slow the process down, and NEW_LISTENER."""
+_FLAGS: Final = 4 | 8 | 32
+"""SPEC_ALLOW, without which some kernels slow the process down, NEW_LISTENER, and
+WAIT_KILLABLE_RECV, which shortens the time in which a signal can interrupt a suspended call."""
 _RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
 _REQUEST: Final = struct.Struct("=QIIiIQ6Q")
 _RESPONSE: Final = struct.Struct("=QqiI")

@@ -258,3 +258,24 @@ def test_the_attempts_of_a_job_are_bounded_and_damaged_records_are_skipped(tmp_p
     unread = attempts.Unread(str(tmp_path))
     assert [attempt.data for attempt in unread.take()] == [b"\xff"] * attempts.MAX_PER_JOB
     assert list(unread.take()) == []
+
+
+@needs_landlock
+def test_a_timer_does_not_break_connections_that_the_monitor_examines(tmp_path):
+    check = """
+    import signal
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        for _ in range(500):
+            with socket.create_connection(address) as client:
+                client.getpeername()
+                server.accept()[0].close()
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    socket.socket().connect(address)  # refused
+    """
+    project = write_project(tmp_path, {"one": check})
+    (crash,) = project.run("mine", executions=2).of("CrashTold")
+    assert crash["code"].endswith("# refused")
+    assert "connects.py" not in project.command("replay", crash["crash"]).stdout

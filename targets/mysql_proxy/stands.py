@@ -24,6 +24,9 @@ from fuzzfarm.targets.world.stuck import DISTURBED, Undecided
 _HAPROXY: Final = """global
   maxconn 200
   nbthread 1
+# Without this section, HAProxy opens a socket to the name server of the machine.
+resolvers default
+  nameserver unused 127.0.0.1:53
 listen mysql
   mode tcp
   bind 127.0.0.1:{}

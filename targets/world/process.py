@@ -25,6 +25,7 @@ from fuzzfarm.targets import descriptors
 
 START_S: Final = 20.0
 """Wall seconds that a server has to answer for the first time: machines may be busy."""
+_LONGEST_TRY_S: Final = 2.0
 TRIES: Final = 5
 """Ports that are tried: another process may take one before the server does."""
 STOP_S: Final = 2.0
@@ -139,14 +140,17 @@ class ServerProcess:
         self._stopping()
 
     def _wait(self, answers: Callable[[int], bool]) -> bool:
-        end_s = time.monotonic() + START_S
-        while self._process.poll() is None and time.monotonic() < end_s:
+        left_s = START_S
+        while self._process.poll() is None and left_s > 0:
+            began_s = time.monotonic()
             try:
                 if answers(self.port):
                     return True
             except OSError:
                 pass
             time.sleep(0.002)
+            # The server is paused with its worker while other jobs run, and that must not count.
+            left_s -= min(time.monotonic() - began_s, _LONGEST_TRY_S)
         return False
 
 

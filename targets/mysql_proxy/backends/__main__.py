@@ -15,6 +15,7 @@ import signal
 import socket
 import sys
 
+from fuzzfarm.targets import connects
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.mysql_proxy.backends.mariadb import NAME, Servers
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
@@ -71,6 +72,7 @@ def main(descriptor: int, owner: int) -> None:
     keeper, listener = Keeper(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
     # A timer also notices the owner's end while the servers start, which takes seconds.
+    connects.defer_signals()
     signal.signal(signal.SIGALRM, look)
     signal.setitimer(signal.ITIMER_REAL, LOOK_S, LOOK_S)
     try:
