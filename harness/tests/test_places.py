@@ -50,11 +50,11 @@ def test_executions_count_that_a_worker_had_no_time_to_tell(tmp_path: pathlib.Pa
 
 def test_the_reason_decides_before_the_jobs() -> None:
     """Our own bug, a full disk and new crashes are told whatever else there is."""
-    assert exit_code("broke: KeyError", ["crash-1"], []) == 70
-    assert exit_code("full", ["crash-1"], []) == 2
-    assert exit_code("interrupted", ["crash-1"], []) == 1
-    assert exit_code("interrupted", [], []) == 130
-    assert exit_code("budget", [], []) == 3
+    assert exit_code("broke: KeyError", ["crash-1"], [], is_healthy=True) == 70
+    assert exit_code("full", ["crash-1"], [], is_healthy=True) == 2
+    assert exit_code("interrupted", ["crash-1"], [], is_healthy=True) == 1
+    assert exit_code("interrupted", [], [], is_healthy=True) == 130
+    assert exit_code("budget", [], [], is_healthy=True) == 3
 
 
 def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:

@@ -5,6 +5,7 @@ The state directory in `data/version-7` was written by commit 2e07aac, with its 
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import pathlib
@@ -47,7 +48,13 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
     shutil.copytree(STORED / "crashes", farm.home / "crashes")
 
     def all_have_failed() -> bool:
-        return bool(farm.journals()) and len({it["crash"] for it in farm.said("CrashFound")}) >= 4
+        """Wait for the crashes, and for the test cases whose coverage is measured below."""
+        if not farm.journals() or len({it["crash"] for it in farm.said("CrashFound")}) < 4:
+            return False
+        kept = b""
+        with contextlib.suppress(FileNotFoundError):  # the run may replace one just now
+            kept = b"".join(path.read_bytes() for path in farm.home.glob("corpus/pytest/tests/*"))
+        return b"test_dearest" in kept and b"test_share" in kept
 
     return farm, farm.hunt("run", "test_stock.py", "--jobs", "1", until=all_have_failed)
 

@@ -125,10 +125,13 @@ def test_every_bug_of_the_suite_is_found_beyond_failures_and_deaths(
     assert {told["state"] for told in farm.crashes.values()} == {"confirmed"}
 
 
-def test_every_test_has_a_line_of_its_own(fuzzed: tuple[Farm, Done]) -> None:
+def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
     """What it did, or why it did nothing; what is no test of Hypothesis is not mentioned."""
     _, done = fuzzed
     told = dict(re.findall(r"^tests/test_own\.py::(\S+): (.*)$", done.stdout, re.MULTILINE))
+    for names, why in re.findall(r"^\d+ tests were left out \((.*?)\): (.*)$", done.stdout, re.M):
+        if why.endswith(tuple(LEFT_OUT.values())):
+            told |= {name.partition("::")[2]: why for name in names.split(", ")}
     assert set(told) == {*FAILING, *LEFT_OUT, "test_word[sesame]", "test_holds", "test_of_nothing"}
     for test, why in LEFT_OUT.items():
         assert told[test].endswith(why)
