@@ -28,7 +28,9 @@ STEP_S: Final = 0.4
 """CPU seconds between two measurements; at most `WAITING` times as much wall time."""
 WAITING: Final = 4
 STEPS: Final = 8
-"""Steps after which growth that is still steady is not followed further."""
+"""Steps of steady growth at the rate of a replaced worker that count as a leak."""
+MAX_STEPS: Final = 30
+"""Steps within which any other growth has to use up its resource."""
 THREADS_END_S: Final = 3.0
 """Wall seconds that threads get to end by themselves."""
 NOISE: Final = Usage(threads=0, descriptors=0, memory=16 << 10)
@@ -110,7 +112,7 @@ class Probe:
         """Execute until a resource is used up or nothing grows steadily; return what leaks."""
         first = self._executions
         points = [(first, self._precise())]
-        for step in range(STEPS):
+        for step in range(1, MAX_STEPS + 1):
             full = self._step(stream)
             points.append((self._executions, self._precise()))
             if full is not None:
@@ -119,10 +121,21 @@ class Probe:
                 return _Growth(
                     full, (precise if 2 * precise > grown else grown) / (self._executions - first)
                 )
-            if step and not _steady(points):
+            if step == 1:
+                continue
+            rates = _steady(points)
+            if 4 * rates.get(expected.resource, 0.0) >= expected.rate > 0:
+                if step >= STEPS:
+                    return _Growth(expected.resource, rates[expected.resource])
+            elif not self._fills_up(rates, (MAX_STEPS - step) * (points[-1][0] - first) / step):
                 return None
-        rate = _steady(points).get(expected.resource, 0.0)
-        return _Growth(expected.resource, rate) if 4 * rate >= expected.rate > 0 else None
+        return None
+
+    def _fills_up(self, rates: dict[str, float], executions: float) -> bool:
+        """Return whether a resource would be used up after so many more executions."""
+        now = self._meter.read()
+        later = {name: getattr(now, name) + int(rate * executions) for name, rate in rates.items()}
+        return self._full(now._replace(**later)) is not None
 
     def _step(self, stream: Iterator[bytes]) -> str | None:
         """Execute for one step; return the name of a resource as soon as it is used up."""

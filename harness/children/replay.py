@@ -50,7 +50,7 @@ PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
 SMALLER = "smaller"
 """File in that folder with a smaller input that shows the same leak; empty if there is none."""
-PROBE_LIMIT_S = 90.0
+PROBE_LIMIT_S = 150.0
 """Wall seconds that the search for a leak may take, in addition to the limit of one execution."""
 
 

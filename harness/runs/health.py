@@ -21,7 +21,7 @@ UNREACHED: Final = "unreached"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Facts:
-    """What is known of a job at the end of a run."""
+    """The facts about a job at the end of a run."""
 
     executions: int
     refusal: str = ""
