@@ -9,6 +9,8 @@ from fuzzfarm.harness.runs.events import LeftOut
 
 SHOWN: Final = 8
 """Names in one line; the event log has all of them."""
+SHOWN_IF_LONG: Final = 3
+MAX_CHARACTERS: Final = 400
 
 
 class Omissions:
@@ -32,7 +34,8 @@ class Omissions:
 
 def line_of(kind: str, names: Sequence[str], reason: str) -> str:
     """Return the line about what was left out for one reason."""
-    more = f" and {len(names) - SHOWN:,} more" if len(names) > SHOWN else ""
+    shown = SHOWN if sum(map(len, names[:SHOWN])) <= MAX_CHARACTERS else SHOWN_IF_LONG
+    more = f" and {len(names) - shown:,} more" if len(names) > shown else ""
     subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
     state = "left out" if kind == "test" else "not instrumented"
-    return f"{subject} {state} ({', '.join(names[:SHOWN])}{more}): {reason}"
+    return f"{subject} {state} ({', '.join(names[:shown])}{more}): {reason}"
