@@ -217,6 +217,7 @@ class Worker:
             self._process.wait(max(timeout_s, 0.0))
         except subprocess.TimeoutExpired:
             return False
+        self._log.copy(ended=True)
         return True
 
     def kill(self) -> None:

@@ -139,3 +139,17 @@ def test_the_time_limit_ends_a_build(
     assert f"first bad after {commits[0][:12]} (state 0), at {commits[2][:12]}" in out
     assert f"out of time after {limit_s} s" in out
     assert crashes.load(home, crash.id).bisections == {}
+
+
+def test_the_revisions_that_are_tried_are_confined(
+    home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    notes = project / "notes"
+    harmful = f"import contextlib\nwith contextlib.suppress(OSError): open({str(notes)!r}, 'w')\n"
+    checkout = tmp_path / "harmful"
+    commits = fizz.write_history(checkout, [harmful + fizz.GOOD, fizz.BAD], built=False)
+    crash = own(home, project, checkout)
+    _, out, err = ran(capsys, crash.id, "--git", str(checkout), "--good", commits[0], "--json")
+    assert json.loads(out)["first_bad"] == commits[1]
+    assert f"the sandbox blocked an attempt to create {notes}" in err
+    assert not notes.exists()
