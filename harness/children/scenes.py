@@ -31,12 +31,20 @@ class Engine:
 
     def fuzz(self) -> None:
         """Run all scenarios; does not return."""
+        # Before the worker reports that it is ready, or the first progress line would lack it.
+        self._announce(0)
         self._executions.begin()
-        for number, name in enumerate(self._scenarios, 1):
-            self._executions.scenario = f"{name} ({number} of {len(self._scenarios)})"
-            self._executions.report()
+        for index, name in enumerate(self._scenarios):
+            self._announce(index)
             self._run(name)
         self._executions.end()
+
+    def _announce(self, index: int) -> None:
+        """Report which scenario runs next, if there is one with this index."""
+        if index < len(self._scenarios):
+            position = f"{index + 1} of {len(self._scenarios)}"
+            self._executions.scenario = f"{self._scenarios[index]} ({position})"
+            self._executions.report()
 
     def _run(self, name: str) -> None:
         """Run one scenario, and say how it went."""
