@@ -16,17 +16,17 @@ def main() -> int:
 
 
 def _main() -> int:
-    from fuzzfarm.harness import early
+    from fuzzfarm.harness import early_start
 
     try:
         if sys.argv[1:2] == ["run"]:
-            early.begin()
-        from fuzzfarm.harness.children import start
+            early_start.begin()
+        from fuzzfarm.harness.workers import startup
 
-        start.begin()
-        from fuzzfarm.harness import outcome
+        startup.begin()
+        from fuzzfarm.harness import exit_status
         from fuzzfarm.harness.commands import fuzz
 
-        return outcome.run(fuzz)
+        return exit_status.run(fuzz)
     finally:
-        early.end()
+        early_start.end()

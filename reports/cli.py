@@ -11,10 +11,10 @@ def main() -> int:
 
 
 def _main() -> int:
-    from fuzzfarm.harness import outcome
+    from fuzzfarm.harness import exit_status
     from fuzzfarm.reports.verbs import reports
 
-    return outcome.run(reports)
+    return exit_status.run(reports)
 
 
 def __getattr__(name: str) -> object:

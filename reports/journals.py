@@ -8,8 +8,8 @@ import pathlib
 import re
 
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.harness.runs.events import from_json
-from fuzzfarm.harness.runs.journal import NAME
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.targets.errors import FarmError
 

@@ -11,13 +11,13 @@ def main() -> int:
 
 
 def _main() -> int:
-    from fuzzfarm.harness.children import start
+    from fuzzfarm.harness.workers import startup
 
-    start.begin()
-    from fuzzfarm.harness import outcome
+    startup.begin()
+    from fuzzfarm.harness import exit_status
     from fuzzfarm.triage.verbs import triage
 
-    return outcome.run(triage)
+    return exit_status.run(triage)
 
 
 def __getattr__(name: str) -> object:

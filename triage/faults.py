@@ -17,11 +17,11 @@ from fuzzfarm.harness.crashes.crash import Crash, Example
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.events import CrashFound, JobFinished, JobRefused
 from fuzzfarm.harness.runs.options import Options, Stop
-from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import OfBytes
@@ -116,7 +116,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
 
 def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
     """The example of the crash, with its input made small."""
-    job = cases.job_of(cases.of_crash(crash, registry), registry, home)
+    job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     folders = (home.run(f"small-{number}") for number in range(ROUNDS))
     result = in_rounds(
         lambda data: minimize_job(job, data, next(folders), options=reduction), crash.data
@@ -174,6 +174,6 @@ def _first_crash(
 def _fails_without(home: Home, registry: Registry, selection: str, data: bytes) -> bool:
     """Whether the input fails on the reference as it is."""
     plain = selection.partition("+")[0]
-    job = cases.job_of(cases.Case(data, plain), registry, home)
-    with cases.replaying(home, job) as replays:
+    job = replay_cases.job_of(replay_cases.Case(data, plain), registry, home)
+    with replay_cases.replaying(home, job) as replays:
         return replays.run(data).failure is not None

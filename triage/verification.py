@@ -10,8 +10,8 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, of, tried
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import cases
-from fuzzfarm.harness.jobs.cases import Case
+from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.registry import Registry
 
 PROCESSES = 3
@@ -35,17 +35,17 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
 
     FarmError or MissingError when it cannot be run at all.
     """
-    job = cases.job_of(case, registry, home)
+    job = replay_cases.job_of(case, registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
     run = f"verify-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     others: list[str] = []
     by_process: list[list[bool]] = []
     for share in _shares(times):
         same: list[bool] = []
-        with cases.replaying(home, job) as replays:
+        with replay_cases.replaying(home, job) as replays:
             for _ in range(share):
                 failure = replays.run(case.data).failure
-                seen = failure and cases.sighting(job, failure, case.data, run, time.time())
+                seen = failure and replay_cases.sighting(job, failure, case.data, run, time.time())
                 name = seen and decided.ruled(of(seen)).id
                 same.append(name == crash.id)
                 if seen and name not in (crash.id, *others):

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.archive.place import SCHEME, GoneError, UnreachableError
+from fuzzfarm.harness.archive.remote import SCHEME, GoneError, UnreachableError
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.targets.errors import FarmError
 

@@ -10,14 +10,14 @@ import select
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from fuzzfarm.harness.children import last_input
-from fuzzfarm.harness.children.ledger import NEEDED, SPENT, lines_of
-from fuzzfarm.harness.children.measure import REACHED
-from fuzzfarm.harness.children.messages import Broke, Measured, Ready, Refused
-from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.harness.engines.atheris.measure import REACHED
+from fuzzfarm.harness.exit_status import Broke as BrokeError
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.outcome import Broke as BrokeError
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.corpus_index import NEEDED, SPENT, lines_of
+from fuzzfarm.harness.protocol.messages import Broke, Measured, Ready, Refused
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.own_folder import temporary_folder
 

@@ -10,14 +10,14 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.archive import kept
+from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.measuring import Reach, measure
 from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.children.ledger import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.claims import Claims
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.runs.corpora import reader_of
+from fuzzfarm.harness.runs.corpus_claims import Claims
 
 ROUNDS: Final = 5
 """Number of tries of inputs behind those that are needed. What one reaches may depend on what ran
@@ -53,9 +53,9 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
 
     What another subject needs, or has not measured, stays; so does what is set aside.
     """
-    claims = Claims(kept.claims(home, key))
+    claims = Claims(local_corpus.claims(home, key))
     claims.prepare()
-    files = kept.files(home, key)
+    files = local_corpus.files(home, key)
     proofs: list[Proof] = []
     measured: dict[str, Mapping[str, str]] = {}
     for job in jobs:
@@ -64,10 +64,10 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
         measured[claims.path(reader).name] = verdicts
         proofs.append(proof)
     with claims.locked():
-        told = {**kept.ledgers(home, key), **measured}
+        told = {**local_corpus.ledgers(home, key), **measured}
         gone = {name for name in files if all(said.get(name) == IDLE for said in told.values())}
         for name in gone:
-            (kept.folder(home, key) / name).unlink(missing_ok=True)
+            (local_corpus.folder(home, key) / name).unlink(missing_ok=True)
     for job in jobs:
         claims.write(reader_of(job), measured[claims.path(reader_of(job)).name])
     left = [file for name, file in files.items() if name not in gone]
@@ -86,7 +86,7 @@ def _needs(
     home: Home, key: Key, job: Job, known: Mapping[str, str]
 ) -> tuple[Mapping[str, str], Proof]:
     """Needs of the subject, measured anew; an input that it set aside is not run."""
-    store = kept.folder(home, key)
+    store = local_corpus.folder(home, key)
     spent = [name for name, verdict in known.items() if verdict == SPENT]
     reach = measure(job, store, (), spent)
     verdicts = dict(reach.verdicts)

@@ -7,9 +7,8 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.archive import taken
-from fuzzfarm.harness.archive.holdings import Holdings, Tally, told
-from fuzzfarm.harness.archive.kept import Intake
+from fuzzfarm.harness.archive import imported_packs
+from fuzzfarm.harness.archive.local_corpus import Intake
 from fuzzfarm.harness.archive.pack import (
     DamagedError,
     Key,
@@ -17,8 +16,9 @@ from fuzzfarm.harness.archive.pack import (
     items_of,
     read_index,
 )
-from fuzzfarm.harness.archive.place import GoneError, Place, UnreachableError
 from fuzzfarm.harness.archive.push import contents
+from fuzzfarm.harness.archive.remote import GoneError, Place, UnreachableError
+from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, told
 from fuzzfarm.harness.home import Home
 
 TRIES: Final = 10
@@ -72,7 +72,7 @@ class _Pull:
         self._home = home
         self._held = Holdings(place)
         self._intake = Intake(home)
-        self._known = taken.read(home)
+        self._known = imported_packs.read(home)
         self._came: set[tuple[Key, str]] = set()
         self._named: set[tuple[Key, str]] = set()
         self._done: set[str] = set()
@@ -156,5 +156,5 @@ class _Pull:
             name for name, error in self._problems.items() if not isinstance(error, LaterError)
         }
         new = {name for name in self._done if name not in self._known}
-        taken.note(self._home, sorted(new - self._problems.keys()))
-        taken.note(self._home, sorted(damaged), whole=False)
+        imported_packs.note(self._home, sorted(new - self._problems.keys()))
+        imported_packs.note(self._home, sorted(damaged), whole=False)

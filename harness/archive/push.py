@@ -6,8 +6,7 @@ import dataclasses
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive import kept, taken
-from fuzzfarm.harness.archive.holdings import Holdings, told
+from fuzzfarm.harness.archive import imported_packs, local_corpus
 from fuzzfarm.harness.archive.pack import (
     ELSEWHERE,
     WEIGHT,
@@ -18,7 +17,8 @@ from fuzzfarm.harness.archive.pack import (
     items_of,
     packed,
 )
-from fuzzfarm.harness.archive.place import GoneError, Place
+from fuzzfarm.harness.archive.remote import GoneError, Place
+from fuzzfarm.harness.archive.remote_contents import Holdings, told
 from fuzzfarm.harness.home import Home
 
 ROUNDS: Final = 20
@@ -88,7 +88,7 @@ class Push:
         }
         verdicts = joined(relied.values())
         new = [held.add(pack, index) for pack, index in packed(self._missing(relied, verdicts))]
-        taken.note(self._home, new)
+        imported_packs.note(self._home, new)
         small = [name for name in relied if held.packs[name] < SMALL_BYTES]
         if len(small) > MOST_SMALL:
             stale |= self._merge(small, verdicts)
@@ -97,10 +97,13 @@ class Push:
     def _stale(self) -> set[str]:
         """Packs that the home replaces: damaged ones, of which it has what could be read, and those
         with inputs that it removed."""
-        known = taken.read(self._home)
+        known = imported_packs.read(self._home)
         stale = {name for name in self._held.packs if known.get(name) is False}
         if self._prune:
-            here = {key: kept.files(self._home, key).keys() for key in kept.keys(self._home)}
+            here = {
+                key: local_corpus.files(self._home, key).keys()
+                for key in local_corpus.keys(self._home)
+            }
             stale |= {
                 name
                 for name, index in self._held.indexes.items()
@@ -113,11 +116,11 @@ class Push:
     def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[Item]:
         """Inputs that are in none of these packs, and verdicts that say more than theirs."""
         there = _all(relied.values())
-        for key in kept.keys(self._home):
-            told = kept.ledgers(self._home, key)
+        for key in local_corpus.keys(self._home):
+            told = local_corpus.ledgers(self._home, key)
             known = verdicts.get(key, {})
-            for name, file in kept.files(self._home, key).items():
-                letters, before = kept.letters(told, name), known.get(name, {})
+            for name, file in local_corpus.files(self._home, key).items():
+                letters, before = local_corpus.letters(told, name), known.get(name, {})
                 new = {
                     ledger: letter
                     for ledger, letter in letters.items()
@@ -127,7 +130,7 @@ class Push:
                     if new:
                         yield Item(key, name, None, int(file.time_s), new)
                     continue
-                data = kept.content(self._home, key, name)
+                data = local_corpus.content(self._home, key, name)
                 if data is None:
                     self._left_out.add((key, name))
                     continue
@@ -141,9 +144,9 @@ class Push:
             self._held.add(pack, index)
             for pack, index in packed(self._contents(names, verdicts, merged.add))
         ]
-        known = taken.read(self._home)
+        known = imported_packs.read(self._home)
         if all(known.get(name) for name in merged):
-            taken.note(self._home, new)
+            imported_packs.note(self._home, new)
         return merged
 
     def _contents(

@@ -6,10 +6,10 @@ import collections
 import dataclasses
 from collections.abc import Mapping
 
-from fuzzfarm.harness.archive import kept
+from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.children.ledger import CLAIMED, NEEDED, SPENT
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED, SPENT
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -34,8 +34,8 @@ class Stats:
 
 def of(home: Home, key: Key) -> Stats:
     """The numbers of one corpus of a home."""
-    files = kept.files(home, key)
-    told = kept.ledgers(home, key)
+    files = local_corpus.files(home, key)
+    told = local_corpus.ledgers(home, key)
     counts = {
         ledger: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
         for ledger, verdicts in sorted(told.items())

@@ -15,10 +15,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness import locks
-from fuzzfarm.harness.children import bytecode
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.environments import MADE, MAKING
-from fuzzfarm.harness.runs.journal import NAME
+from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets import own_folder
 
 DAY_S: Final = 86400.0
@@ -43,7 +43,7 @@ def runs(home: Home, older_than_s: float, keep: int) -> Iterator[pathlib.Path]:
 def environments(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
     """Yield the environments that no command has used for long enough."""
     for path in _folders(home.envs):
-        is_ours = (path / MADE).is_file() and (path / bytecode.BRING).is_dir()
+        is_ours = (path / MADE).is_file() and (path / code_cache.BRING).is_dir()
         if (is_ours or _is_old_and_empty(path)) and not _MAKING.fullmatch(path.name):
             yield from _if_unused(path, path / MADE, older_than_s)
 
@@ -71,14 +71,16 @@ def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
 
 def cached_code() -> Iterator[pathlib.Path]:
     """Yield the files of the code cache that have expired. All homes share this cache."""
-    folder = bytecode.folder()
+    folder = code_cache.folder()
     if folder is None:
         return
     # Python's own files belong to the user where PYTHONPYCACHEPREFIX names the folder.
     own = () if os.environ.get("PYTHONPYCACHEPREFIX") else ("bytecode",)
-    for part in (bytecode.INSTRUMENTED, bytecode.METHODS, *own):
+    for part in (code_cache.INSTRUMENTED, code_cache.METHODS, *own):
         if not (folder / part).is_symlink():
-            yield from (path for path in _files(folder / part) if _age_s(path) > bytecode.UNUSED_S)
+            yield from (
+                path for path in _files(folder / part) if _age_s(path) > code_cache.UNUSED_S
+            )
 
 
 def _if_unused(

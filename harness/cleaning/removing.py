@@ -15,7 +15,7 @@ from fuzzfarm.harness.cleaning import finding
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import environment_locks
 from fuzzfarm.harness.jobs.environments import MAKING
-from fuzzfarm.harness.runs.journal import NAME
+from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets import own_folder
 from fuzzfarm.targets.removal import remove_tree
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.verbs import Verbs
+from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "clean", "doctor")
 OFFERS = "fuzzfarm.verbs"

@@ -10,12 +10,12 @@ import shlex
 
 import click
 
-from fuzzfarm.harness import completion, tracing
+from fuzzfarm.harness import completion, line_coverage
 from fuzzfarm.harness.commands.run import PYTEST, selected
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.tracing import Part
+from fuzzfarm.harness.line_coverage import Part
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import discover
@@ -60,10 +60,10 @@ def command(
         folders = []
         for number, job in enumerate(jobs):
             folders.append(scratch / str(number))
-            done, died = tracing.trace(job, tracing.inputs_of(job, store), folders[-1])
+            done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folders[-1])
             inputs, lost = inputs + done, lost + died
             click.echo(f"{job.name}: {done:,} inputs", err=True)
-        *files, total = tracing.combine(folders, pages)
+        *files, total = line_coverage.combine(folders, pages)
     if not inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
     if lost:

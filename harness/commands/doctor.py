@@ -21,11 +21,11 @@ def command(context: click.Context, home: pathlib.Path | None, as_json: bool) ->
     import dataclasses
     import os
 
-    from fuzzfarm.harness import diagnosis
+    from fuzzfarm.harness import doctor
     from fuzzfarm.harness.home import default_root
     from fuzzfarm.targets import registry, requirements
 
-    findings = diagnosis.examine(home or default_root(), registry.discover())
+    findings = doctor.examine(home or default_root(), registry.discover())
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in findings], indent=2))
     else:

@@ -17,9 +17,9 @@ from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.run import carry_out, selected, sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
+from fuzzfarm.harness.gate.affected import Choice, choose, name_of
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
-from fuzzfarm.harness.gate.touched import Choice, choose, name_of
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.listeners import Sink

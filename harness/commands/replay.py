@@ -15,10 +15,10 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.harness.jobs import cases
-from fuzzfarm.harness.jobs.cases import LARGEST_BYTES, Case
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.registry import Registry, discover
 
@@ -51,10 +51,10 @@ def command(
     case = _case(store, what, selection, registry)
     if with_:
         case = dataclasses.replace(case, requirements=with_)
-    job = cases.job_of(case, registry, store)
+    job = replay_cases.job_of(case, registry, store)
     outcomes: list[Outcome] = []
     for _ in range(times):
-        with cases.replaying(store, job) as replays:
+        with replay_cases.replaying(store, job) as replays:
             outcomes.append(replays.run(case.data))
         if not as_json and (len(outcomes) == 1 or outcomes[-1].failure is None):
             _tell(job, case, outcomes[-1])
@@ -101,7 +101,7 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
             return Case(file.read_bytes(), selection)
         except OSError as error:
             raise FarmError(f"{what}: {error.strerror}; name a crash id or a file") from error
-    return cases.of_crash(crashes.load(store, what), registry, selection)
+    return replay_cases.of_crash(crashes.load(store, what), registry, selection)
 
 
 def _tell(job: Job, case: Case, outcome: Outcome) -> None:

@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING
 import click
 
 from fuzzfarm.harness import completion, signals
-from fuzzfarm.harness.children import bytecode
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, SECONDS, Typed
 from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.listeners import Listeners, Sink
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, Stop, new_name
-from fuzzfarm.harness.runs.places import Places
-from fuzzfarm.harness.runs.usage import in_use
+from fuzzfarm.harness.runs.run_lock import in_use
+from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets import attached
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Suite
@@ -165,7 +165,7 @@ def carry_out(
         from fuzzfarm.targets import own_folder
 
         own_folder.sweep()  # only now, so that it does not delay the start
-        bytecode.prune()
+        code_cache.prune()
     except KeyboardInterrupt:  # the user insisted, and does not wait for a summary
         return signals.INTERRUPTED
     return code
@@ -182,7 +182,7 @@ def _supervise(
     """Pass the events of a run to its event log and its listeners, and return the exit code."""
     # What judges and tells takes long to import; by now, workers import their subjects beside it.
     from fuzzfarm.harness.crashes.store import require_known
-    from fuzzfarm.harness.runs.journal import Journal
+    from fuzzfarm.harness.runs.event_log import Journal
     from fuzzfarm.harness.runs.supervisor import Supervisor
 
     try:

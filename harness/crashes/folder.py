@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import older
+from fuzzfarm.harness.crashes import migration
 from fuzzfarm.harness.crashes.crash import (
     FORMAT,
     Bisection,
@@ -172,11 +172,11 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
     if version < 6:
         example = dataclasses.replace(
             example,
-            failure=older.today(example.failure),
-            own=older.today_modules(example.own),
+            failure=migration.today(example.failure),
+            own=migration.today_modules(example.own),
         )
     if version < 8:
-        example = older.named_by_project(example, str(record["target"]))
+        example = migration.named_by_project(example, str(record["target"]))
     crash = Crash(
         id=str(record["id"]),
         target=str(record["target"]),

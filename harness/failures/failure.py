@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from types import CodeType, TracebackType
 from typing import Any
 
-from fuzzfarm.harness.failures import note, ownership
-from fuzzfarm.harness.failures.documented import is_known
+from fuzzfarm.harness.failures import masking_note, ownership
+from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.oracles import Violation
@@ -81,7 +81,7 @@ class Failure:
     text: str = ""
     via: str = ""
     members: tuple[Failure, ...] = ()
-    masking: note.Masking | None = None
+    masking: masking_note.Masking | None = None
     """The facts that masking its secrets has to preserve (see `masked`)."""
 
 
@@ -114,7 +114,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         text=str(record.get("text", "")),
         via=str(record.get("via", "")),
         members=tuple(from_record(member) for member in record.get("members", ())),
-        masking=note.from_record(record["masking"]) if "masking" in record else None,
+        masking=masking_note.from_record(record["masking"]) if "masking" in record else None,
     )
 
 

@@ -16,7 +16,7 @@ from typing import Final
 
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import crash_id, fingerprint, former
-from fuzzfarm.harness.failures.note import Masking
+from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.targets import masking
 from fuzzfarm.targets.masking import Masker

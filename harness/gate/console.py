@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Final
 
-from fuzzfarm.harness.outcome import INTERRUPTED
+from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.runs.events import (
     Compared,
     JobRefused,

@@ -10,8 +10,8 @@ import functools
 import os
 import pathlib
 
-from fuzzfarm.harness.children import last_input
 from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.sandbox import attempts, folders
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED

@@ -28,7 +28,7 @@ from packaging.requirements import InvalidRequirement, Requirement
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 from packaging.utils import canonicalize_name
 
-from fuzzfarm.harness.children.bytecode import BRING
+from fuzzfarm.harness.instrumentation.code_cache import BRING
 from fuzzfarm.harness.jobs import environment_locks, indexes
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets import requirements

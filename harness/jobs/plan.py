@@ -7,10 +7,10 @@ import pathlib
 import sys
 from collections.abc import Sequence
 
-from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets import dictionaries
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Inputs, OfBytes, Suite, Tests, engine_of, inputs_of, spelled
@@ -84,13 +84,15 @@ class Job:
         """Digest of the subject's code, where no index has it; see `sources.digest`."""
         if self.environment.version is not None:
             return ""
-        from fuzzfarm.harness.jobs import sources  # what reads metadata takes long to import
+        from fuzzfarm.harness.engines import (
+            source_digest,  # what reads metadata takes long to import
+        )
 
         subject = self.selected.subject
         if isinstance(self.selected.check, Tests):  # all of the project may be under test
-            return sources.of_project(pathlib.Path.cwd())
+            return source_digest.of_project(pathlib.Path.cwd())
         modules = subject.instrument or (subject.adapter.partition(":")[0],)
-        return sources.digest(subject.package, modules, tuple(self.selected.found.sys_path))
+        return source_digest.digest(subject.package, modules, tuple(self.selected.found.sys_path))
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """What any child of the job is told, which works in this folder."""

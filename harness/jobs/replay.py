@@ -12,17 +12,17 @@ import shutil
 import signal
 import time
 
-from fuzzfarm.harness.children import messages, outlines
-from fuzzfarm.harness.children.messages import Begun, Broke, Ended, Loading, Message, Refused
-from fuzzfarm.harness.children.patience import SILENCE_S
-from fuzzfarm.harness.children.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
-from fuzzfarm.harness.children.vigil import BEYOND_S
-from fuzzfarm.harness.children.watch import SWALLOWED
-from fuzzfarm.harness.failures.ends import EXTERNAL, cause_of
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s, used_s
+from fuzzfarm.harness.protocol import messages, outlines
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
+from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
+from fuzzfarm.harness.workers.import_time import SILENCE_S
+from fuzzfarm.harness.workers.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
+from fuzzfarm.harness.workers.watchdog import SWALLOWED
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.masking import mask

@@ -16,13 +16,13 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from fuzzfarm.harness.children.messages import Begun, Message, from_line
-from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.early import CODE, variables
-from fuzzfarm.harness.failures.ends import cause_of
+from fuzzfarm.harness.early_start import CODE, variables
+from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
+from fuzzfarm.harness.protocol.messages import Begun, Message, from_line
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets import masking
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ import re
 import shlex
 from collections.abc import Iterator
 
+from fuzzfarm.harness.runs.crash_description import preview
 from fuzzfarm.harness.runs.events import AttemptBlocked, CrashFound
-from fuzzfarm.harness.runs.telling import preview
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
 
 _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]")

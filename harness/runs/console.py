@@ -22,12 +22,12 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.options import ENDLESS_S
+from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
-from fuzzfarm.harness.runs.tally import together
 from fuzzfarm.targets import descriptors
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.runs.screen import Screen
+    from fuzzfarm.harness.runs.live_table import Screen
 
 PLAIN_EVERY_S: Final = 10.0
 """Wall seconds between two plain progress lines of a job."""
@@ -97,7 +97,7 @@ class Console:
         for job in started.jobs:
             self._state[job] = "waiting"
         if sys.stderr.isatty() or any(name in os.environ for name in _WISHES):
-            from fuzzfarm.harness.runs.screen import open_screen  # it takes long to import
+            from fuzzfarm.harness.runs.live_table import open_screen  # it takes long to import
 
             self._screen = open_screen(self._passed, self._heard, self._progress, self._state)
 

@@ -6,8 +6,8 @@ import pathlib
 
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.claims import Claims
 from fuzzfarm.harness.runs.corpus import Corpus
+from fuzzfarm.harness.runs.corpus_claims import Claims
 from fuzzfarm.harness.runs.inbox import Inbox
 from fuzzfarm.targets.kinds import engine_of
 

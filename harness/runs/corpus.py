@@ -1,7 +1,7 @@
 """The corpus of one check: content-addressed files in one folder that all its subjects share.
 
 Nothing here reads the whole corpus: its files are listed, and each is looked into by the worker
-that measures it (`harness/children/backlog.py`).
+that measures it (`harness/workers/corpus_backlog.py`).
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ import stat
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from fuzzfarm.harness.children.ledger import CLAIMED, NEEDED
-from fuzzfarm.harness.runs.claims import Claims
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED
+from fuzzfarm.harness.runs.corpus_claims import Claims
 from fuzzfarm.harness.runs.inbox import Inbox
 from fuzzfarm.harness.runs.seeds import too_big
 

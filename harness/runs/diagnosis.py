@@ -8,11 +8,11 @@ import shutil
 from collections.abc import Generator
 from typing import Final
 
-from fuzzfarm.harness.children.exclusions import EVERYTHING, LISTING
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.instrumentation.exclusions import EVERYTHING, LISTING
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.runs.culprits import Candidates, Names, Search
+from fuzzfarm.harness.runs.culprit_search import Candidates, Names, Search
 
 REPEATS: Final = 5
 """Executions that must all fail with instrumentation, and as many that must all pass without."""

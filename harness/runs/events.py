@@ -11,7 +11,7 @@ import json
 import typing
 from typing import Any, NamedTuple
 
-from fuzzfarm.harness.runs.records import without_secrets
+from fuzzfarm.harness.runs.masked_events import without_secrets
 
 
 class RunStarted(NamedTuple):

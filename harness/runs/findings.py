@@ -11,21 +11,21 @@ import pathlib
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from fuzzfarm.harness.children.keeper import is_worth_it
 from fuzzfarm.harness.crashes import regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.crashes.store import Sighting
-from fuzzfarm.harness.failures.ends import EXTERNAL
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs import again, earlier, leaks
+from fuzzfarm.harness.runs import corpus_secrets, preceding_inputs, rechecks
+from fuzzfarm.harness.runs.crash_description import told
 from fuzzfarm.harness.runs.events import CrashFound, CrashTold, Noticed
-from fuzzfarm.harness.runs.telling import told
-from fuzzfarm.harness.runs.trials import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.errors import FarmError
 
 IMPROVEMENTS = 3
@@ -99,7 +99,7 @@ class Findings:
             known.smallest_bytes = len(data)
             known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
-        before = functools.partial(earlier.inputs, corpus, recent)
+        before = functools.partial(preceding_inputs.inputs, corpus, recent)
         self._trials.add(
             Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
         )
@@ -147,7 +147,7 @@ class Findings:
         """Have inputs tried that failed once, though nobody saw them failing in this run: those
         that were kept for ever, and those of the home that were never tried on this code; the
         latter not of jobs that rest, by name. Returns a notice of folders that cannot be read."""
-        names = {again.name_of(job) for job in jobs}
+        names = {rechecks.name_of(job) for job in jobs}
         stored = list(crashes.crashes(self._home, names))
         known = [one for one in stored if isinstance(one, Crash)]
         for job in jobs:
@@ -156,7 +156,7 @@ class Findings:
             kept = dict(regressions.of(job.selected))
             for crash, data in kept.items():
                 self._trials.add(Suspect(job, "", UNSEEN, data, crash))
-            for old in again.due(known, job) if job.name not in resting else ():
+            for old in rechecks.due(known, job) if job.name not in resting else ():
                 if old.id not in kept:
                     self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
         damaged = [one for one in stored if not isinstance(one, Crash)]
@@ -242,13 +242,13 @@ class Findings:
             return None  # a smaller input of a known crash that did not fail again
         job = suspect.job
         sighting = dataclasses.replace(
-            cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
+            replay_cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
         )
         decided = self._decided(job)
         crash, new = self._record(sighting, decided)
-        for warning in leaks.warnings(crash, self._home.crash(crash.id)):
+        for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
         accepted = decided.acceptance(crash)
         known.unrecorded = max(known.unrecorded - 1, 0)
@@ -276,7 +276,7 @@ class Findings:
 
     def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
         """Note that a stored crash did not happen on this code; say so when that makes it fixed."""
-        crash = again.passed(self._home, suspect.job, suspect.regression, tries)
+        crash = rechecks.passed(self._home, suspect.job, suspect.regression, tries)
         if crash.state == "fixed":
             self.fixed.append(crash.id)
             yield suspect.job, Noticed(f"{crash.id} is fixed: {crash.title}")

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs import health
-from fuzzfarm.harness.runs.ending import exit_code
 from fuzzfarm.harness.runs.estimate import chance_next_hour
 from fuzzfarm.harness.runs.events import JobFinished, JobNotTested, RunFinished
 from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.places import Places
-from fuzzfarm.harness.runs.remedies import Remedies
+from fuzzfarm.harness.runs.run_status import exit_code
+from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.kinds import Suite
 

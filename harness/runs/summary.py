@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.runs import blocked
+from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
     AttemptBlocked,
     CrashFound,
@@ -22,7 +23,6 @@ from fuzzfarm.harness.runs.events import (
     SuiteTestFinished,
 )
 from fuzzfarm.harness.runs.omissions import Omissions
-from fuzzfarm.harness.runs.telling import lines
 
 WHOLE: Final = 5
 """Crashes that are told with place and input; further ones have a line each."""

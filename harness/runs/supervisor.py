@@ -22,19 +22,18 @@ import shutil
 import time
 from collections.abc import Generator, Iterator
 
-from fuzzfarm.harness.children import messages
-from fuzzfarm.harness.children.keeper import RECENT
-from fuzzfarm.harness.children.ledger import SPENT
-from fuzzfarm.harness.children.messages import Begun, Measured, Message, Ready, Sighting
+from fuzzfarm.harness.exit_status import Broke
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.outcome import Broke
+from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.protocol.corpus_index import SPENT
+from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready, Sighting
 from fuzzfarm.harness.runs import blocked
-from fuzzfarm.harness.runs.diagnoses import DiagnosingTrials
-from fuzzfarm.harness.runs.ending import cause_of
+from fuzzfarm.harness.runs.corpus_secrets import screened
+from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.events import (
     Event,
     InputKept,
@@ -47,14 +46,15 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.growth import Growth
-from fuzzfarm.harness.runs.leaks import screened
+from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
-from fuzzfarm.harness.runs.places import Places
-from fuzzfarm.harness.runs.remedies import Remedies
+from fuzzfarm.harness.runs.resource_growth import Growth
 from fuzzfarm.harness.runs.results import job_finished, not_tested, run_finished
-from fuzzfarm.harness.runs.running import Death, Running
+from fuzzfarm.harness.runs.run_status import cause_of
+from fuzzfarm.harness.runs.running_job import Death, Running
+from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.workers.failure_recorder import RECENT
 
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
 """What `Findings.suspect` takes."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 
-from fuzzfarm.harness.children.messages import Progress
+from fuzzfarm.harness.protocol.messages import Progress
 
 
 @dataclasses.dataclass(slots=True)

@@ -13,7 +13,7 @@ from collections.abc import Generator
 
 import pytest
 
-from fuzzfarm.harness.children import start
+from fuzzfarm.harness.workers import startup
 
 
 @pytest.hookimpl(wrapper=True)
@@ -29,8 +29,8 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
         return (yield)
     finally:
         folders[:] = usual
-        start.loaded()
-        gc.set_threshold(start.YOUNG)
+        startup.loaded()
+        gc.set_threshold(startup.YOUNG)
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -19,10 +19,10 @@ from typing import Any
 
 from hypothesis import core
 
-from fuzzfarm.harness import early
+from fuzzfarm.harness import early_start
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
-ROOT = pathlib.Path(early.ROOT)
+ROOT = pathlib.Path(early_start.ROOT)
 COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
 BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
 """Variables that say where compiled code goes."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import sys
 
-from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.instrumentation import code_cache
 
 FEW_PLUGINS = {
     "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle",
@@ -21,11 +21,11 @@ FEW_PLUGINS = {
 
 def _keep_code() -> None:
     """Have this process and its children leave their code in the farm's folder for it."""
-    place = bytecode.folder()
+    place = code_cache.folder()
     if sys.dont_write_bytecode and place is not None:
         sys.pycache_prefix = sys.pycache_prefix or str(place / "bytecode")
         sys.dont_write_bytecode = False
-        bytecode.folder.cache_clear()  # it is the prefix from now on, as for the children
+        code_cache.folder.cache_clear()  # it is the prefix from now on, as for the children
         os.environ["PYTHONPYCACHEPREFIX"] = sys.pycache_prefix
         os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 

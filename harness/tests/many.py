@@ -19,7 +19,7 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.tests.farm import ROOT, Done
 
 LIMIT_S = 120.0
@@ -75,7 +75,7 @@ def _run(group: click.Command, command: list[str]) -> Ended:
     told, erred = (io.TextIOWrapper(stream, encoding="utf-8") for stream in raw)
     began_s = time.monotonic()
     with contextlib.redirect_stdout(told), contextlib.redirect_stderr(erred):
-        code = outcome.run(group, command)
+        code = exit_status.run(group, command)
     wall_s = time.monotonic() - began_s
     told.flush()
     erred.flush()

@@ -4,7 +4,7 @@ import json
 import shutil
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.older import TYPES
+from fuzzfarm.harness.crashes.migration import TYPES
 from fuzzfarm.harness.failures.fingerprint import crash_id, former
 from fuzzfarm.harness.home import Home
 

@@ -8,13 +8,13 @@ import random
 import subprocess
 import sys
 
-from fuzzfarm.harness.archive import kept
+from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.archive.place import Place, open_place
 from fuzzfarm.harness.archive.pull import pull
 from fuzzfarm.harness.archive.push import Push
-from fuzzfarm.harness.children.ledger import lines_of
+from fuzzfarm.harness.archive.remote import Place, open_place
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.protocol.corpus_index import lines_of
 from fuzzfarm.harness.tests.farm import pause
 
 LIMIT_S = 240.0
@@ -27,7 +27,7 @@ def sha256(data: bytes) -> str:
 
 def stock(home: Home, key: Key, inputs: list[bytes], **verdicts: str) -> list[str]:
     """Put inputs into a corpus, with a verdict of each of these ledgers; returns their names."""
-    folder, claims = kept.folder(home, key), kept.claims(home, key)
+    folder, claims = local_corpus.folder(home, key), local_corpus.claims(home, key)
     folder.mkdir(parents=True, exist_ok=True)
     claims.mkdir(parents=True, exist_ok=True)
     names = [sha256(data) for data in inputs]
@@ -50,8 +50,11 @@ def some(number: int, seed: int, most_bytes: int = 200) -> list[bytes]:
 def everything(home: Home) -> dict[Key, dict[str, bytes]]:
     """All inputs of a home."""
     return {
-        key: {name: (kept.folder(home, key) / name).read_bytes() for name in kept.files(home, key)}
-        for key in kept.keys(home)
+        key: {
+            name: (local_corpus.folder(home, key) / name).read_bytes()
+            for name in local_corpus.files(home, key)
+        }
+        for key in local_corpus.keys(home)
     }
 
 

@@ -14,14 +14,14 @@ import zlib
 
 import pytest
 
-from fuzzfarm.harness import outcome
-from fuzzfarm.harness.archive import kept, pack, pull, taken
-from fuzzfarm.harness.archive.holdings import PACK, TALLY
-from fuzzfarm.harness.archive.place import Folder
+from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.archive import imported_packs, local_corpus, pack, pull
 from fuzzfarm.harness.archive.push import MOST_SMALL, Push, Pushed
-from fuzzfarm.harness.children.ledger import CLAIMED, IDLE, NEEDED, SPENT
+from fuzzfarm.harness.archive.remote import Folder
+from fuzzfarm.harness.archive.remote_contents import PACK, TALLY
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, race, sha256, some, stock
 
 ROUNDS = 100
@@ -54,26 +54,26 @@ def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) 
     names = stock(home, PARSE, [b"", *some(50, 1)], redis=NEEDED, hiredis=IDLE)
     stock(home, TOTAL, some(30, 2), reference=SPENT)
     stock(home, TOTAL, some(3, 3), reference=CLAIMED)
-    os.utime(kept.folder(home, PARSE) / names[0], (1e9, 1e9))
+    os.utime(local_corpus.folder(home, PARSE) / names[0], (1e9, 1e9))
     assert pushed(home, place) == Pushed(there=84, sent=84, removed=0, left_out=0, problems=())
     other = open_home(place.parent / "other")
     came = pulled(other, place)
     assert (came.expected, came.restored, came.new, came.whole) == (84, 84, 84, True)
     assert everything(other) == everything(home)
     for key in (PARSE, TOTAL):
-        assert kept.ledgers(other, key) == kept.ledgers(home, key)
-    assert kept.files(other, PARSE)[names[0]].time_s == 1e9
+        assert local_corpus.ledgers(other, key) == local_corpus.ledgers(home, key)
+    assert local_corpus.files(other, PARSE)[names[0]].time_s == 1e9
 
 
 def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
     """Its ledgers have names alone, which claim an input, and there are counts beside them."""
     (name,) = stock(home, PARSE, [b"old"])
-    (kept.claims(home, PARSE) / "redis").write_text(f"{name}\n", encoding="ascii")
-    (kept.claims(home, PARSE) / "redis.needed").write_text("1", encoding="ascii")
+    (local_corpus.claims(home, PARSE) / "redis").write_text(f"{name}\n", encoding="ascii")
+    (local_corpus.claims(home, PARSE) / "redis.needed").write_text("1", encoding="ascii")
     pushed(home, place)
     other = open_home(place.parent / "other")
     assert pulled(other, place).whole
-    assert kept.ledgers(other, PARSE) == {"redis": {name: CLAIMED}}
+    assert local_corpus.ledgers(other, PARSE) == {"redis": {name: CLAIMED}}
 
 
 def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> None:
@@ -89,7 +89,7 @@ def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> Non
     assert new.stat().st_size < 1000
     other = open_home(place.parent / "other")
     pulled(other, place)
-    assert set(kept.ledgers(other, PARSE)["redis"].values()) == {NEEDED}
+    assert set(local_corpus.ledgers(other, PARSE)["redis"].values()) == {NEEDED}
 
 
 def test_own_verdicts_count_more_and_removed_inputs_stay_away(
@@ -99,12 +99,12 @@ def test_own_verdicts_count_more_and_removed_inputs_stay_away(
     names = stock(home, PARSE, some(10, 1), redis=NEEDED)
     pushed(home, place)
     stock(home, PARSE, some(10, 1), redis=IDLE)
-    (kept.folder(home, PARSE) / names[0]).unlink()
+    (local_corpus.folder(home, PARSE) / names[0]).unlink()
     came = pulled(home, place)
     assert came.whole
     assert came.new == 0
-    assert set(kept.ledgers(home, PARSE)["redis"].values()) == {IDLE}
-    assert names[0] not in kept.files(home, PARSE)
+    assert set(local_corpus.ledgers(home, PARSE)["redis"].values()) == {IDLE}
+    assert names[0] not in local_corpus.files(home, PARSE)
 
 
 def test_prune_removes_what_this_home_removed_and_nothing_else(
@@ -117,7 +117,7 @@ def test_prune_removes_what_this_home_removed_and_nothing_else(
     stock(other, PARSE, some(5, 2), redis=NEEDED)
     pushed(other, place)
     for name in names[:6]:
-        (kept.folder(home, PARSE) / name).unlink()
+        (local_corpus.folder(home, PARSE) / name).unlink()
     assert pushed(home, place).there == 15
     assert pushed(home, place, prune=True) == Pushed(9, 0, 6, 0, ())
     new = open_home(place.parent / "new")
@@ -169,10 +169,10 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
     pushed(home, place)
     damage(first, way)
     new = open_home(place.parent / "new")
-    code = outcome.run(fuzz, ["corpus", "pull", str(place), "--home", str(new.root), "--json"])
+    code = exit_status.run(fuzz, ["corpus", "pull", str(place), "--home", str(new.root), "--json"])
     said = capsys.readouterr()
     record = json.loads(said.out)
-    assert code == record["exit_code"] == outcome.SHRUNK == 4
+    assert code == record["exit_code"] == exit_status.SHRUNK == 4
     assert [line for line in said.err.splitlines() if first.name[:12] in line] == record["problems"]
     assert f"{record['expected']} inputs were expected, {record['restored']} came" in said.err
     assert record["expected"] == 120
@@ -266,21 +266,21 @@ def test_a_corpus_that_did_not_come_back_is_an_alarm(
     if loss == "vanished":
         place.rmdir()
     options = ["--home", str(place.parent / "new")]
-    assert outcome.run(fuzz, ["corpus", "pull", str(place), *options]) == 4
+    assert exit_status.run(fuzz, ["corpus", "pull", str(place), *options]) == 4
     alarm = capsys.readouterr().err.splitlines()[-1]
     assert ("10 inputs were expected, 0 came" in alarm) == (loss == "shrunk")
-    assert outcome.run(fuzz, ["corpus", "pull", str(place), *options, "--first"]) == (
+    assert exit_status.run(fuzz, ["corpus", "pull", str(place), *options, "--first"]) == (
         4 if loss == "shrunk" else 0
     )
     capsys.readouterr()
-    assert outcome.run(fuzz, ["corpus", "pull", str(place), str(spare), *options]) == 0
+    assert exit_status.run(fuzz, ["corpus", "pull", str(place), str(spare), *options]) == 0
     assert capsys.readouterr().out == f"{spare}: 10 inputs, 10 of them new here\n"
 
 
 def test_a_damaged_input_does_not_travel(home: Home, place: pathlib.Path) -> None:
     """It is counted and left for the next run, which sets it aside."""
     name, *_ = stock(home, PARSE, some(10, 1), redis=NEEDED)
-    (kept.folder(home, PARSE) / name).write_bytes(b"other")
+    (local_corpus.folder(home, PARSE) / name).write_bytes(b"other")
     done = pushed(home, place)
     assert (done.there, done.left_out) == (9, 1)
 
@@ -294,7 +294,9 @@ def test_a_pack_is_closed_before_it_is_too_large(
     pushed(home, place)
     total = sum(map(len, some(100, 1)))
     assert total / 1200 < len(packs(place)) < total / 900
-    assert taken.read(home).keys() == {path.name.removesuffix(PACK) for path in packs(place)}
+    assert imported_packs.read(home).keys() == {
+        path.name.removesuffix(PACK) for path in packs(place)
+    }
 
 
 def test_memory_does_not_grow_with_the_corpus(
@@ -322,7 +324,7 @@ def test_a_missing_package_is_named(
     monkeypatch.setitem(sys.modules, "obstore", None)
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         monkeypatch.setenv(name, "any")
-    assert outcome.run(fuzz, ["corpus", "push", "s3://bucket", "--home", str(home.root)]) == 3
+    assert exit_status.run(fuzz, ["corpus", "push", "s3://bucket", "--home", str(home.root)]) == 3
     (line,) = capsys.readouterr().err.splitlines()
     assert "pip install 'fuzzfarm[s3]'" in line
 
@@ -351,7 +353,7 @@ def test_a_wrong_place_is_told_in_one_line(
         monkeypatch.delenv(name, raising=False)
     stock(home, PARSE, some(1, 1))
     given = [word.replace("{home}", str(home.root)) for word in arguments]
-    assert outcome.run(fuzz, ["corpus", *given, "--home", str(home.root)]) == 2
+    assert exit_status.run(fuzz, ["corpus", *given, "--home", str(home.root)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert said in line
 

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import pause
@@ -86,10 +86,10 @@ def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib
     stock(home, PARSE, some(INPUTS // 2, 1), redis="+")
     stock(home, TOTAL, some(INPUTS // 2, 2), reference="-")
     place = "s3://corpora/nightly/all"
-    assert outcome.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 0
+    assert exit_status.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 0
     sent = server.requests()
     assert 3 <= len(sent) <= MOST_REQUESTS
-    assert outcome.run(fuzz, ["corpus", "pull", place, "--home", str(other.root)]) == 0
+    assert exit_status.run(fuzz, ["corpus", "pull", place, "--home", str(other.root)]) == 0
     assert 2 <= len(server.requests()) - len(sent) <= MOST_REQUESTS
     assert everything(other) == everything(home)
 
@@ -99,10 +99,12 @@ def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) ->
     home = open_home(tmp_path / "home")
     for number in range(8):
         stock(home, PARSE, some(2, number), redis="+")
-        assert outcome.run(fuzz, ["corpus", "push", "s3://corpora", "--home", str(home.root)]) == 0
+        assert (
+            exit_status.run(fuzz, ["corpus", "push", "s3://corpora", "--home", str(home.root)]) == 0
+        )
     assert len(list((tmp_path / "buckets" / "corpora").glob("*.pack"))) < 8
     other = open_home(tmp_path / "other")
-    assert outcome.run(fuzz, ["corpus", "pull", "s3://corpora", "--home", str(other.root)]) == 0
+    assert exit_status.run(fuzz, ["corpus", "pull", "s3://corpora", "--home", str(other.root)]) == 0
     assert everything(other) == everything(home)
 
 
@@ -125,9 +127,11 @@ def test_a_server_that_refuses_is_told_in_one_line(
     os.environ["AWS_SECRET_ACCESS_KEY"] = key  # the server's fixture puts it back
     home = open_home(server.log.with_name("home"))
     stock(home, PARSE, some(1, 1))
-    assert outcome.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 2
+    assert exit_status.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert said in line
     assert server.address in line
-    assert outcome.run(fuzz, ["corpus", "pull", place, "--first", "--home", str(home.root)]) == 4
+    assert (
+        exit_status.run(fuzz, ["corpus", "pull", place, "--first", "--home", str(home.root)]) == 4
+    )
     assert said in capsys.readouterr().err.splitlines()[0]

@@ -18,12 +18,12 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.harness.children import backlog as backlog_module
-from fuzzfarm.harness.children.backlog import AGAIN, FIRST_S
-from fuzzfarm.harness.children.channel import Channel
-from fuzzfarm.harness.children.ledger import CLAIMED, IDLE, NEEDED, SPENT, Ledger
-from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, Farm, finish, pause, shas, write_project
+from fuzzfarm.harness.workers import corpus_backlog as backlog_module
+from fuzzfarm.harness.workers.corpus_backlog import AGAIN, FIRST_S
 
 COST_S = 0.002
 STORED = 320

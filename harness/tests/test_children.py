@@ -17,14 +17,14 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.children import last_input
-from fuzzfarm.harness.children.channel import Channel
-from fuzzfarm.harness.children.keeper import IMPROVEMENTS, Keeper
-from fuzzfarm.harness.children.messages import Broke, Sighting, from_line
-from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, Sighting, from_line
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import ROOT, Example, places_of_code, write_project
 from fuzzfarm.harness.tests.test_worker import hear
+from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, Keeper
 
 
 def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -44,7 +44,7 @@ def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 DIES = """
 import os, pathlib, signal, sys
-from fuzzfarm.harness.children import last_input
+from fuzzfarm.harness.protocol import last_input
 memory = last_input.create(pathlib.Path(sys.argv[1]), 64)
 data = os.fsencode(sys.argv[2])
 if data != b"nothing":
@@ -80,7 +80,7 @@ def test_hoarding_ends_in_a_memory_error() -> None:
     """After the limit was set, what is there already may be used, and so much more."""
     done = python(
         """
-        from fuzzfarm.harness.children import limits
+        from fuzzfarm.harness.workers import limits
         limits.no_core_file()
         limits.limit_memory(64)
         hoard = []
@@ -101,7 +101,7 @@ def test_a_limit_is_only_lowered() -> None:
     done = python(
         """
         import resource
-        from fuzzfarm.harness.children import limits
+        from fuzzfarm.harness.workers import limits
         limits.limit_memory(512)
         before = resource.getrlimit(resource.RLIMIT_AS)
         limits.limit_memory(1 << 20)
@@ -116,7 +116,7 @@ def test_a_child_of_process_one_lives() -> None:
     done = python(
         """
         import os, select, sys
-        from fuzzfarm.harness.children import limits
+        from fuzzfarm.harness.workers import limits
         read, write = os.pipe()
         if os.fork():
             os.close(write)
@@ -208,8 +208,8 @@ def test_a_line_is_sent_whole(heard: Heard) -> None:
     """A line longer than the pipe arrives as one; a reader that is gone ends the child quietly."""
     code = """
     import os, sys
-    from fuzzfarm.harness.children import messages
-    from fuzzfarm.harness.children.channel import Channel
+    from fuzzfarm.harness.protocol import messages
+    from fuzzfarm.harness.protocol.channel import Channel
     channel = Channel(int(sys.argv[1]))
     channel.say(messages.Broke("x" * 3_000_000))
     assert not channel.busy

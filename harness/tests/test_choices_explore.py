@@ -11,11 +11,11 @@ import zlib
 from hypothesis import HealthCheck, event, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.children.choices import explore
-from fuzzfarm.harness.children.choices.cases import of_test
-from fuzzfarm.harness.children.choices.explore import Explorer
-from fuzzfarm.harness.children.choices.feedback import Feedback
-from fuzzfarm.harness.children.choices.questions import OPERATORS
+from fuzzfarm.harness.engines.choices import explore
+from fuzzfarm.harness.engines.choices.cases import of_test
+from fuzzfarm.harness.engines.choices.explore import Explorer
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.string_hooks import OPERATORS
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 EQUAL, GREATER = OPERATORS.index(operator.eq), OPERATORS.index(operator.gt)

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.children.choices import questions
-from fuzzfarm.harness.children.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices import string_hooks
+from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 
@@ -43,7 +43,7 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
     names: dict[str, Any] = {"text": text}
     tree: Any = source
     if rewritten:
-        tree = questions.rewritten(source.encode(), "asked.py", wholly=True)
+        tree = string_hooks.rewritten(source.encode(), "asked.py", wholly=True)
     try:
         exec(compile(tree, "asked.py", "exec"), names)
     except Exception as error:  # the answer, too
@@ -57,11 +57,11 @@ def test_answers_stay_what_they_are(expression: str) -> None:
     """With and without a worker that listens; errors as well, and the line that they come from."""
     expected = answer(expression, "abc", rewritten=False)
     assert answer(expression, "abc", rewritten=True) == expected
-    questions.answer(*Feedback().answers())
+    string_hooks.answer(*Feedback().answers())
     try:
         assert answer(expression, "abc", rewritten=True) == expected
     finally:
-        questions.answer()
+        string_hooks.answer()
 
 
 @pytest.mark.parametrize(
@@ -81,21 +81,23 @@ def test_answers_stay_what_they_are(expression: str) -> None:
 def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: object) -> None:
     """So that a mutation can put it there."""
     feedback = Feedback()
-    questions.answer(*feedback.answers())
+    string_hooks.answer(*feedback.answers())
     try:
         exec(
-            compile(questions.rewritten(expression.encode(), "a.py", wholly=True), "a.py", "exec"),
+            compile(
+                string_hooks.rewritten(expression.encode(), "a.py", wholly=True), "a.py", "exec"
+            ),
             {"text": text},
         )
     finally:
-        questions.answer()
+        string_hooks.answer()
     assert wanted in feedback.operands
 
 
 def test_source_that_nests_too_deep_stays_as_it_is() -> None:
     """A table that was generated as one long sum is still compiled."""
     source = " + ".join(["1"] * 900) + "; 'a' in text"
-    tree = questions.rewritten(source.encode(), "deep.py")
+    tree = string_hooks.rewritten(source.encode(), "deep.py")
     assert ast.dump(tree) == ast.dump(ast.parse(source))
 
 
@@ -116,14 +118,14 @@ def test_a_failure_within_an_answer_has_the_name_of_the_question(
     path = tmp_path / "subject.py"
     path.write_text(f"def ask(text):\n    {statement}\n", encoding="utf-8")
     source = path.read_bytes()
-    questions.answer(*Feedback().answers())
+    string_hooks.answer(*Feedback().answers())
     try:
         marks = {
             fingerprint(from_exception(raised(tree, path)), ("subject",))
-            for tree in (source, questions.rewritten(source, str(path), wholly=True))
+            for tree in (source, string_hooks.rewritten(source, str(path), wholly=True))
         }
     finally:
-        questions.answer()
+        string_hooks.answer()
     assert len(marks) == 1, marks
 
 

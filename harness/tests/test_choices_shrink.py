@@ -12,8 +12,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes, choices_to_bytes
 
-from fuzzfarm.harness.children.choices.cases import Case, of_test
-from fuzzfarm.harness.children.choices.shrink import shrink
+from fuzzfarm.harness.engines.choices.cases import Case, of_test
+from fuzzfarm.harness.engines.choices.shrink import shrink
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 

@@ -10,10 +10,10 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, get_state_machine_test, rule
 
-from fuzzfarm.harness.children.choices.cases import of_test
-from fuzzfarm.harness.children.choices.explore import Explorer
-from fuzzfarm.harness.children.choices.feedback import Feedback
-from fuzzfarm.harness.children.choices.states import MOST_OF_ONE, Fact, States, facts_of
+from fuzzfarm.harness.engines.choices.cases import of_test
+from fuzzfarm.harness.engines.choices.explore import Explorer
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.states import MOST_OF_ONE, Fact, States, facts_of
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 

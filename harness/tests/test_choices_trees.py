@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 from hypothesis.internal.conjecture.data import ConjectureData, Status
 from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, rule
 
-from fuzzfarm.harness.children.choices.cases import Case, of_test, stored
-from fuzzfarm.harness.children.choices.feedback import Feedback, Goal, branch_of
-from fuzzfarm.harness.children.choices.mutate import Mutator
-from fuzzfarm.harness.children.choices.pool import Entry, Pool
-from fuzzfarm.harness.children.choices.provider import Guided
-from fuzzfarm.harness.children.choices.trees import Token, Tree, Value, tree_of
-from fuzzfarm.harness.children.choices.values import moved, replaced
+from fuzzfarm.harness.engines.choices.cases import Case, of_test, stored
+from fuzzfarm.harness.engines.choices.feedback import Feedback, Goal, branch_of
+from fuzzfarm.harness.engines.choices.mutate import Mutator
+from fuzzfarm.harness.engines.choices.pool import Entry, Pool
+from fuzzfarm.harness.engines.choices.provider import Guided
+from fuzzfarm.harness.engines.choices.trees import Token, Tree, Value, tree_of
+from fuzzfarm.harness.engines.choices.values import moved, replaced
 from fuzzfarm.targets import hypotheses
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))

@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness import outcome
-from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs import environments
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import finish, pause
@@ -37,7 +37,7 @@ def home(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     (tmp_path / "tmp").mkdir()
     monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))
-    monkeypatch.setattr(bytecode, "folder", lambda: tmp_path / "cache")
+    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path / "cache")
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
@@ -47,7 +47,7 @@ def clean(home: Home, capsys: pytest.CaptureFixture[str]):
     """Return a function that runs `fuzz clean --json` and returns its record."""
 
     def run(*words: str) -> dict[str, Any]:
-        assert outcome.run(fuzz, ["clean", "--json", *words]) == 0
+        assert exit_status.run(fuzz, ["clean", "--json", *words]) == 0
         return json.loads(capsys.readouterr().out)
 
     return run
@@ -167,7 +167,7 @@ def test_a_suspended_run_stays_and_crashes_outlive_their_run(farm, home, clean):
 
 def test_people_get_the_space_that_was_freed(home, capsys):
     run_of(home, 99)
-    assert outcome.run(fuzz, ["clean", "--keep", "0"]) == 0
+    assert exit_status.run(fuzz, ["clean", "--keep", "0"]) == 0
     removed, freed = capsys.readouterr().out.splitlines()
     assert removed == f"removed 1 run ({freed.removeprefix('freed ')})"
     assert freed.endswith(" KiB")
@@ -178,5 +178,5 @@ def test_people_get_the_space_that_was_freed(home, capsys):
 )
 def test_wrong_use_removes_nothing(home, words):
     runs = [run_of(home, 98), run_of(home, 99)]
-    assert outcome.run(fuzz, ["clean", *words.split()]) == 2
+    assert exit_status.run(fuzz, ["clean", *words.split()]) == 2
     assert all(run.exists() for run in runs)

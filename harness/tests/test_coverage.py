@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.children import instrument
-from fuzzfarm.harness.children.coverage import Incidence
+from fuzzfarm.harness.instrumentation import import_hook
+from fuzzfarm.harness.instrumentation.coverage import Incidence
 from fuzzfarm.harness.tests.test_children import python
 
 
@@ -102,7 +102,7 @@ def test_a_failing_input_is_not_kept(tmp_path: Path, way: str) -> None:
 
 def test_a_finder_covers_modules_by_prefix() -> None:
     """A module and what is below it, no namesake; what has no source is left to others."""
-    finder = instrument.Finder(("json", "xml.dom", "math"))
+    finder = import_hook.Finder(("json", "xml.dom", "math"))
     for name in ("json", "json.decoder", "xml.dom.minidom"):
         assert finder.covers(name)
     for name in ("jsonx", "xml", "xml.domx", "simplejson"):
@@ -110,7 +110,7 @@ def test_a_finder_covers_modules_by_prefix() -> None:
         assert finder.find_spec(name, None) is None
     found = finder.find_spec("json", None)
     assert found is not None
-    assert type(found.loader) is instrument.Loader
+    assert type(found.loader) is import_hook.Loader
     assert finder.find_spec("math", None) is None
     assert finder.find_spec("json.absent", None) is None
 
@@ -119,7 +119,7 @@ def test_exactly_the_named_modules_are_instrumented() -> None:
     """Also when Python has their bytecode in its cache; and the cache stays clean."""
     code = """
     import dis, importlib, sys
-    from fuzzfarm.harness.children import instrument
+    from fuzzfarm.harness.instrumentation import import_hook as instrument
     instrument.install(["wsgiref.util"])
     import wsgiref.util, wsgiref.headers
     for module in (wsgiref.util.guess_scheme, wsgiref.headers._formatparam):

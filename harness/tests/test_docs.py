@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import click
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
 from fuzzfarm.harness.runs import events
 from fuzzfarm.targets.errors import FarmError, MissingError
@@ -213,12 +213,17 @@ def test_exit_codes_are_those_of_the_code() -> None:
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     table = dict(re.findall(r"^\| (\d+) \| (.+?) \|$", text, re.MULTILINE))
     codes = {0, 1, FarmError.exit_code, MissingError.exit_code}
-    codes |= {outcome.SHRUNK, outcome.BROKEN, outcome.INTERRUPTED, outcome.NOBODY_READS}
+    codes |= {
+        exit_status.SHRUNK,
+        exit_status.BROKEN,
+        exit_status.INTERRUPTED,
+        exit_status.NOBODY_READS,
+    }
     assert set(table) == {str(code) for code in codes}
     assert "wrong" in table[str(FarmError.exit_code)]
     assert "missing" in table[str(MissingError.exit_code)]
-    assert "broke" in table[str(outcome.BROKEN)]
-    assert "interrupted" in table[str(outcome.INTERRUPTED)]
+    assert "broke" in table[str(exit_status.BROKEN)]
+    assert "interrupted" in table[str(exit_status.INTERRUPTED)]
 
 
 def test_ci_runs_the_command_of_the_readme() -> None:

@@ -10,7 +10,7 @@ import types
 import pytest
 from click.testing import CliRunner
 
-from fuzzfarm.harness import diagnosis
+from fuzzfarm.harness import doctor
 from fuzzfarm.harness.commands.doctor import command
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Fuzz, Subject, Target
@@ -62,7 +62,7 @@ def test_a_broken_target_fails_where_everything_is_required(
 
 def test_what_a_default_subject_lacks_is_required() -> None:
     """Of the farm's own targets; another subject, or a user's target, is not."""
-    first, second = diagnosis.of_subjects(known("fuzzfarm.targets.some"))
+    first, second = doctor.of_subjects(known("fuzzfarm.targets.some"))
     assert (first.what, first.state, first.required) == ("some@first", "missing", True)
     assert first.detail == (
         "subject first of some needs nosuch-q>=1, program x-q: "
@@ -70,16 +70,16 @@ def test_what_a_default_subject_lacks_is_required() -> None:
     )
     assert (second.state, second.required) == ("ok", False)
     assert second.detail.startswith("packaging ")
-    assert not any(item.required for item in diagnosis.of_subjects(known("mine.some")))
+    assert not any(item.required for item in doctor.of_subjects(known("mine.some")))
 
 
 def test_a_home_that_cannot_be_written_is_told(tmp_path: pathlib.Path) -> None:
     """It need not exist, but its nearest folder that does must be writable."""
-    fine, disk = diagnosis.of_home(tmp_path / "not" / "yet")
+    fine, disk = doctor.of_home(tmp_path / "not" / "yet")
     assert (fine.state, fine.required) == ("ok", True)
     assert disk.detail.endswith(" GiB free")
     (tmp_path / "file").write_text("", encoding="utf-8")
-    wrong, _ = diagnosis.of_home(tmp_path / "file" / "home")
+    wrong, _ = doctor.of_home(tmp_path / "file" / "home")
     assert wrong.state == "missing"
     assert "--home or FUZZ_HOME" in wrong.remedy
 
@@ -88,7 +88,7 @@ def test_a_containers_limit_is_the_memory(tmp_path: pathlib.Path) -> None:
     """A limit below the machine's memory counts; no limit, or none that can be read, does not."""
     machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     file = tmp_path / "memory.max"
-    assert diagnosis.memory_bytes(file) == machine
+    assert doctor.memory_bytes(file) == machine
     for text, expected in (("max\n", machine), ("1048576\n", 1 << 20), (f"{1 << 60}\n", machine)):
         file.write_text(text, encoding="ascii")
-        assert diagnosis.memory_bytes(file) == expected
+        assert doctor.memory_bytes(file) == expected

@@ -74,7 +74,7 @@ def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     """The pinned version, the farm's rooms and the engine; of the rest of the farm, nothing."""
     python = environments.prepare(envs, subject(), PINNED).python
     assert says(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
-    rooms = "import fuzzfarm.harness.children.spec, fuzzfarm.corpus"
+    rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
     assert says(python, f"{rooms}; print('fine')") == "fine"
     discovered = "from fuzzfarm.targets import registry; print(len(registry.discover().broken))"
     assert says(python, discovered) == "0"
@@ -274,7 +274,7 @@ def test_what_is_brought_along_is_compiled_once_for_all(envs: pathlib.Path) -> N
     """The bytecode file of a linked package is named by the link's target, not the environment."""
     code = (
         "import sys; sys.dont_write_bytecode = True; "
-        "from fuzzfarm.harness.children import bytecode; bytecode.keep(); "
+        "from fuzzfarm.harness.instrumentation import code_cache as bytecode; bytecode.keep(); "
         "import sortedcontainers as brought; print(brought.__file__, brought.__cached__)"
     )
     source, kept = says(environments.prepare(envs, subject(), PINNED).python, code).split()

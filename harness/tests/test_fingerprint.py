@@ -25,7 +25,12 @@ above = st.lists(
     st.builds(
         Frame,
         st.sampled_from(
-            ["fuzzfarm.harness.children.atheris", "targets.demo.parse", "json.decoder", "click"]
+            [
+                "fuzzfarm.harness.engines.atheris.worker",
+                "targets.demo.parse",
+                "json.decoder",
+                "click",
+            ]
         ),
         names,
         st.integers(1, 9999),
@@ -213,7 +218,7 @@ def test_oracle_is_named_by_what_it_compared() -> None:
 
 def test_without_own_frames_the_nearest_code_names_it() -> None:
     """First foreign code; if there is none but ours, the check; never the farm or the library."""
-    harness = Frame("fuzzfarm.harness.children.atheris", "run", 1)
+    harness = Frame("fuzzfarm.harness.engines.atheris.worker", "run", 1)
     check = Frame("targets.demo.parse", "check", 2)
     vendor = Frame("vendor.codec", "load", 3)
     library = Frame("json.decoder", "decode", 4)
@@ -224,7 +229,7 @@ def test_without_own_frames_the_nearest_code_names_it() -> None:
     assert fingerprint(only, OWN).endswith("|parse.check")
     bare = Failure("exception", "ValueError", frames=(started, harness, library))
     assert fingerprint(bare, OWN) == "v2|exception|ValueError|-"
-    worker = dataclasses.replace(harness, file="/opt/farm/harness/children/choices/cases.py")
+    worker = dataclasses.replace(harness, file="/opt/farm/harness/engines/choices/cases.py")
     stuck = Failure("exception", "InvalidDefinition", "No progress from M({})", frames=(worker,))
     assert fingerprint(stuck, ()) == "v2|exception|InvalidDefinition|-|no progress from m"
 

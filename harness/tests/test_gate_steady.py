@@ -6,21 +6,23 @@ import marshal
 
 import pytest
 
-from fuzzfarm.harness.children import patches
+from fuzzfarm.harness.instrumentation import patch_cache
 from fuzzfarm.targets import cpu_time, growth, resource
 
 MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n in range(100))
 
 
-@pytest.mark.parametrize("hooks", [patches.CALLS, patches.COUNTS, patches.Hooks(True, False)])
-def test_branches_are_numbered_in_the_order_of_the_code(hooks: patches.Hooks) -> None:
+@pytest.mark.parametrize(
+    "hooks", [patch_cache.CALLS, patch_cache.COUNTS, patch_cache.Hooks(True, False)]
+)
+def test_branches_are_numbered_in_the_order_of_the_code(hooks: patch_cache.Hooks) -> None:
     """Compiled twice, a module is patched to the same bytes, wherever its objects lie."""
     pytest.importorskip("atheris")
     kept: list[object] = []
     made = set()
     for size in (1, 3000, 77):
         kept.append([object() for _ in range(size)])  # other addresses are free now
-        made.add(marshal.dumps(patches._patched(compile(MANY, "many.py", "exec"), hooks)))
+        made.add(marshal.dumps(patch_cache._patched(compile(MANY, "many.py", "exec"), hooks)))
     assert len(made) == 1
 
 

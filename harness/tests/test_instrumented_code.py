@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.children import instrument, jit
+from fuzzfarm.harness.instrumentation import import_hook, jit
 from fuzzfarm.harness.tests.instrumented import left_out, python, target, titles, write
 from fuzzfarm.targets.pytest import distribution
 
@@ -33,7 +33,7 @@ def test_modules_that_were_imported_before_the_subject_guide_the_run(
     assert titles(farm)[0] in replayed.stdout
     assert list(farm.crashes) == [crash]
     assert left_out(farm) == {
-        "math": instrument.COMPILED,
+        "math": import_hook.COMPILED,
         "textwarp": "no importable module has this name; did you mean textwrap in `instrument`?",
         "json.decodr": "no importable module has this name; did you mean json.decoder in "
         "`instrument`?",
@@ -44,8 +44,8 @@ def test_a_signal_handler_of_the_farm_leaves_no_coverage(tmp_path: pathlib.Path)
     script = """
         import json, signal
         from fuzzfarm.harness.children import instrument, life, preloaded
-        from fuzzfarm.harness.children.choices.feedback import Feedback
-        from fuzzfarm.harness.children.watch import Watch
+        from fuzzfarm.harness.engines.choices.feedback import Feedback
+        from fuzzfarm.harness.workers.watchdog import Watch
         instrument.install(["json"], hooks=life.hooks())
         preloaded.instrument_all()
         feedback, ticks = Feedback(), []
@@ -70,7 +70,7 @@ def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path
         import json, sys
         from atheris import instrument_bytecode
         from fuzzfarm.harness.children import bytecode, instrument, omissions
-        from fuzzfarm.harness.children.choices.feedback import Feedback
+        from fuzzfarm.harness.engines.choices.feedback import Feedback
         usual = instrument_bytecode.Instrumentor.trace_control_flow
 
         def fails(self):
@@ -115,7 +115,7 @@ def test_functions_for_numba_are_recognized_in_the_source(tmp_path: pathlib.Path
         def usual(): pass
     """
     path = str(write(tmp_path, {"toy.py": code}).project / "toy.py")
-    found = jit.compiled_functions(path, instrument.source_of("toy", path, None).plain)
+    found = jit.compiled_functions(path, import_hook.source_of("toy", path, None).plain)
     assert found == {"first", "second", "third", "Box.fourth", "factory.<locals>.fifth"}
 
 

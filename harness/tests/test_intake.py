@@ -7,10 +7,10 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness.children import intake
-from fuzzfarm.harness.children.backlog import PORTION_S
-from fuzzfarm.harness.children.channel import Channel
-from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.harness.engines.atheris import corpus_intake
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.corpus_backlog import PORTION_S
 
 INPUTS = 20
 USUAL_S, DEAR_S = 0.001, 0.4
@@ -39,14 +39,14 @@ def test_one_dear_input_makes_the_others_no_dearer(
         measure=True,
     )
     with open(os.devnull, "wb") as nowhere:  # noqa: PTH123 - a path has no descriptor
-        made = intake.Intake(spec, Channel(nowhere.fileno()), 64)
+        made = corpus_intake.Intake(spec, Channel(nowhere.fileno()), 64)
         ticks = itertools.chain([USUAL_S] * 10, [DEAR_S], itertools.repeat(USUAL_S))
         now_s = 0.0
 
         def process_time() -> float:
             return now_s
 
-        monkeypatch.setattr(intake.time, "process_time", process_time)
+        monkeypatch.setattr(corpus_intake.time, "process_time", process_time)
         for number in range(INPUTS - 1):
             now_s += next(ticks)
             item = made.next_first(b"%d" % number)

@@ -14,8 +14,8 @@ from hypothesis.stateful import (
     rule,
 )
 
-from fuzzfarm.harness.children.choices import cases, internals
-from fuzzfarm.harness.children.choices.internals import (
+from fuzzfarm.harness.engines.choices import cases, internals
+from fuzzfarm.harness.engines.choices.internals import (
     ConjectureData,
     HypothesisProvider,
     Status,

@@ -91,7 +91,7 @@ def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -
     farm = write(tmp_path, {"toy/__init__.py": LAZY, "toy/formats.py": formats})
     script = """
         from fuzzfarm.harness.children import instrument, late_imports, life
-        from fuzzfarm.harness.children.choices.feedback import Feedback
+        from fuzzfarm.harness.engines.choices.feedback import Feedback
         instrument.install(["toy"], hooks=life.hooks())
         import toy
         late_imports.begin(lambda: None)
@@ -114,8 +114,8 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     farm = write(tmp_path, {"toy/__init__.py": package, "toy/part.py": "ANSWER = 42"})
     script = """
         import os
-        from fuzzfarm.harness.children import patience
-        from fuzzfarm.harness.children.watch import Watch
+        from fuzzfarm.harness.workers import import_time as patience
+        from fuzzfarm.harness.workers.watchdog import Watch
         from fuzzfarm.harness.failures.failure import Hang
         patience.LOADING_S = 0.1
 

@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.children.batches import CANCELLED, HEADER, LEAVE, TRY, TRY_APART, WANT, Want
-from fuzzfarm.harness.children.messages import Other, Ready, Refused, Tried
-from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.batches import CANCELLED, HEADER, LEAVE, TRY, TRY_APART, WANT, Want
+from fuzzfarm.harness.protocol.messages import Other, Ready, Refused, Tried
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
 
 LIMIT_S = 20.0

@@ -2,7 +2,8 @@
 
 import pytest
 
-from fuzzfarm.harness.children import counts, mutator
+from fuzzfarm.harness.engines.atheris import mutator
+from fuzzfarm.harness.instrumentation import branch_counts
 
 pytest.importorskip("atheris")
 OWN = 2
@@ -11,7 +12,7 @@ OWN = 2
 
 def test_new_inputs_are_made_for_as_long_as_they_reach_new_branches(monkeypatch):
     made = []
-    monkeypatch.setattr(counts, "reached", lambda: min(made.count(b"new"), 100))
+    monkeypatch.setattr(branch_counts, "reached", lambda: min(made.count(b"new"), 100))
     choose = mutator.mixed(lambda data, *_: data or b"new", 4)
     made.extend(choose(b"old", 10, OWN) for _ in range(1000))
     assert made[:4] == [b"new", b"old"] * 2

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
-from fuzzfarm.harness.children import outlines
-from fuzzfarm.harness.children.choices import cases
-from fuzzfarm.harness.children.choices.internals import ConjectureData
+from fuzzfarm.harness.engines.choices import cases
+from fuzzfarm.harness.engines.choices.internals import ConjectureData
+from fuzzfarm.harness.protocol import outlines
 from fuzzfarm.targets.kinds import Machine
 
 

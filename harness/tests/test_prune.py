@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness import outcome
-from fuzzfarm.harness.archive import kept
+from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.pack import Key
 from fuzzfarm.harness.archive.prune import prune
-from fuzzfarm.harness.children.ledger import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, sha256, some, stock
 
@@ -73,11 +73,13 @@ def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
     needed = stock(home, KEY, [b"00 needed by another subject"], other=NEEDED)
     unmeasured = stock(home, KEY, [b"00 new to another subject"], own=IDLE)
     spent = stock(home, KEY, [b"kills"], own=SPENT, other=IDLE)
-    regression = kept.folder(home, Key("many", "regressions")) / "read" / "crash-0123456789ab"
+    regression = (
+        local_corpus.folder(home, Key("many", "regressions")) / "read" / "crash-0123456789ab"
+    )
     regression.parent.mkdir(parents=True)
     regression.write_bytes(b"00")
     pruned(many)
-    assert {*needed, *unmeasured, *spent} <= kept.files(home, KEY).keys()
+    assert {*needed, *unmeasured, *spent} <= local_corpus.files(home, KEY).keys()
     assert len(left(many)) == BRANCHES + 3
     assert regression.read_bytes() == b"00"
 
@@ -87,7 +89,7 @@ def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
     home = open_home(many.home)
     names = stock(home, KEY, [b"kills", b"fails"])
     pruned(many)
-    assert kept.ledgers(home, KEY)["own"][names[0]] == SPENT
+    assert local_corpus.ledgers(home, KEY)["own"][names[0]] == SPENT
     assert left(many) >= {b"kills", *(b"%02d" % at for at in range(BRANCHES))}
 
 
@@ -99,9 +101,9 @@ def test_merge_brings_all_homes_together(
     stock(homes[0], PARSE, some(10, 1), redis=NEEDED)
     stock(homes[1], PARSE, [*some(10, 1), *some(5, 2)], redis=IDLE, hiredis=NEEDED)
     stock(homes[1], TOTAL, some(3, 3))
-    (kept.folder(homes[1], TOTAL) / sha256(some(3, 3)[0])).write_bytes(b"damaged")
+    (local_corpus.folder(homes[1], TOTAL) / sha256(some(3, 3)[0])).write_bytes(b"damaged")
     paths = [str(home.root) for home in homes]
-    assert outcome.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2], "--json"]) == 0
+    assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2], "--json"]) == 0
     said = json.loads(capsys.readouterr().out)
     assert [(one["inputs"], one["new"], one["left_out"]) for one in said] == [
         (10, 10, 0),
@@ -111,10 +113,10 @@ def test_merge_brings_all_homes_together(
         PARSE: 15,
         TOTAL: 2,
     }
-    told = kept.ledgers(homes[2], PARSE)
+    told = local_corpus.ledgers(homes[2], PARSE)
     assert [told["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
     assert set(told["hiredis"].values()) == {NEEDED}
-    assert outcome.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0
+    assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0
     assert "0 new here" in capsys.readouterr().out
 
 
@@ -125,7 +127,7 @@ def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture
     empty.mkdir()
     for wrong, said in ((empty, "is no home"), (tmp_path / "gone", "cannot be read")):
         new = ["--home", str(tmp_path / "new")]
-        assert outcome.run(fuzz, ["corpus", "merge", str(good.root), str(wrong), *new]) == 2
+        assert exit_status.run(fuzz, ["corpus", "merge", str(good.root), str(wrong), *new]) == 2
         (line,) = capsys.readouterr().err.splitlines()
         assert said in line
     assert not (tmp_path / "new").exists()
@@ -138,7 +140,7 @@ def test_stats_say_who_needs_what(
     home: Home = open_home(tmp_path / "home")
     stock(home, PARSE, some(10, 1), redis=NEEDED, hiredis=IDLE)
     stock(home, PARSE, some(3, 2), redis=SPENT)
-    assert outcome.run(fuzz, ["corpus", "stats", "--home", str(home.root), "--json"]) == 0
+    assert exit_status.run(fuzz, ["corpus", "stats", "--home", str(home.root), "--json"]) == 0
     (record,) = json.loads(capsys.readouterr().out)
     assert record["inputs"] == 13
     assert record["size_bytes"] == sum(map(len, [*some(10, 1), *some(3, 2)]))
@@ -146,7 +148,7 @@ def test_stats_say_who_needs_what(
     assert record["unmeasured"] == {"hiredis": 3, "redis": 0}
     assert record["spent"] == {"hiredis": 0, "redis": 3}
     assert 0 < record["first_s"] <= record["last_s"]
-    assert outcome.run(fuzz, ["corpus", "stats", "--home", str(home.root)]) == 0
+    assert exit_status.run(fuzz, ["corpus", "stats", "--home", str(home.root)]) == 0
     assert "redis: needs 10, 0 not measured, 3 set aside" in capsys.readouterr().out
 
 
@@ -167,8 +169,10 @@ def test_the_work_of_pruning_is_linear(
             uses[-1] += 1
             return super().__eq__(other)
 
-    files = kept.files
-    monkeypatch.setattr(kept, "files", lambda *it: {Name(n): f for n, f in files(*it).items()})
+    files = local_corpus.files
+    monkeypatch.setattr(
+        local_corpus, "files", lambda *it: {Name(n): f for n, f in files(*it).items()}
+    )
     for size in (50, 200):
         home = open_home(tmp_path / str(size))
         uses.append(0)

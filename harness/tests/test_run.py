@@ -12,8 +12,8 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.children.schedule import FLOOR
 from fuzzfarm.harness.tests.farm import Done, Farm, check_journal, finish, named, pause, shas
+from fuzzfarm.harness.workers.scheduler import FLOOR
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
 BUDGET_S = 3

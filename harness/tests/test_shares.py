@@ -4,14 +4,14 @@ import pathlib
 import subprocess
 import sys
 
-from fuzzfarm.harness.children.shares import Shares
-from fuzzfarm.harness.early import variables
+from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.workers.corpus_shares import Shares
 
 NAMES = [f"{number:02x}{letter}" for number in range(256) for letter in "ab"]
 """Two names in each share."""
 HOLDER = """
 import pathlib, sys
-from fuzzfarm.harness.children.shares import Shares
+from fuzzfarm.harness.workers.corpus_shares import Shares
 shares = Shares(pathlib.Path(sys.argv[1]), sys.argv[2:])
 print(*[shares.take() for _ in sys.argv[2:]], flush=True)
 sys.stdin.read()

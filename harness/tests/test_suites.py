@@ -14,7 +14,7 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.configuration import storage_directory
 
-from fuzzfarm.harness import early
+from fuzzfarm.harness import early_start
 from fuzzfarm.harness.tests.farm import Done, Farm
 
 DEATHS = 5
@@ -249,10 +249,13 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
     )
     done = farm.fuzz("run", "tests/test_x.py", "--executions", "20", "--jobs", "1")
     assert (done.code, "test_even: " in done.stdout) == (0, True), done.stderr
-    monkeypatch.setenv("PYTHONPATH", f"here{os.pathsep}{os.pathsep}{early.ROOT}")
+    monkeypatch.setenv("PYTHONPATH", f"here{os.pathsep}{os.pathsep}{early_start.ROOT}")
     here = pathlib.Path.cwd() / "here"
-    assert early.variables(sys.executable)["PYTHONPATH"] == f"{early.ROOT}{os.pathsep}{here}"
-    assert "PYTHONPATH" not in early.variables("another")
+    assert (
+        early_start.variables(sys.executable)["PYTHONPATH"]
+        == f"{early_start.ROOT}{os.pathsep}{here}"
+    )
+    assert "PYTHONPATH" not in early_start.variables("another")
 
 
 def test_a_path_that_is_not_there_is_refused(farm: Farm) -> None:

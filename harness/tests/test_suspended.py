@@ -16,11 +16,11 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness import locks, signals
-from fuzzfarm.harness.children.ledger import IDLE, NEEDED
 from fuzzfarm.harness.crashes import pending, store, store_lock
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import environment_locks, environments
-from fuzzfarm.harness.runs import claims
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
+from fuzzfarm.harness.runs import corpus_claims
 from fuzzfarm.harness.tests.between import cut_in
 from fuzzfarm.harness.tests.farm import check_journal
 from fuzzfarm.harness.tests.test_crashes import seen
@@ -30,7 +30,7 @@ from fuzzfarm.targets.errors import FarmError
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(store_lock, "BRIEF_S", 0.0)
-    monkeypatch.setattr(claims, "BRIEF_S", 0.0)
+    monkeypatch.setattr(corpus_claims, "BRIEF_S", 0.0)
     monkeypatch.setattr(environment_locks, "WAIT_S", 0.0)
     monkeypatch.setattr(locks, "_stuck", set())
     monkeypatch.setattr(os, "fsync", lambda _: None)  # many homes, maybe on a busy disk
@@ -103,7 +103,7 @@ def test_a_writer_may_be_suspended_at_any_line(tmp_path, is_known):
 
 
 def test_idle_inputs_are_removed_once_the_lock_is_free(tmp_path):
-    own, removed = claims.Claims(tmp_path), []
+    own, removed = corpus_claims.Claims(tmp_path), []
     with held(tmp_path):
         assert own.judge("s", {name(1): IDLE, name(2): IDLE}, removed.append) == 0
         own.write("s", {name(2): NEEDED})
@@ -114,22 +114,22 @@ def test_idle_inputs_are_removed_once_the_lock_is_free(tmp_path):
 
 
 def test_a_verdict_survives_a_suspended_rewrite_of_its_index(tmp_path, monkeypatch):
-    monkeypatch.setattr(claims, "FEW_LINES", 2)
+    monkeypatch.setattr(corpus_claims, "FEW_LINES", 2)
     for line in itertools.count():
         folder = tmp_path / str(line)
-        one, other = claims.Claims(folder), claims.Claims(folder)
+        one, other = corpus_claims.Claims(folder), corpus_claims.Claims(folder)
         one.prepare()
         one.write("s", {name(number): IDLE for number in range(3)})
         (tmp_path / name(9)).touch()
         reached = cut_in(
-            claims,
+            corpus_claims,
             line,
             lambda one=one: one.tidy("s", tmp_path),
             lambda other=other: other.write("s", {name(9): NEEDED}),
         )
         if not reached:
             break
-        assert claims.Claims(folder).verdicts("s") == {name(9): NEEDED}, line
+        assert corpus_claims.Claims(folder).verdicts("s") == {name(9): NEEDED}, line
     assert line > 10
 
 
@@ -156,12 +156,15 @@ HOLDS = (
 
 def test_a_wait_names_the_suspended_holder_and_ends(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(locks, "QUIET_S", 0.0)
-    monkeypatch.setattr(claims, "LOCK_TIMEOUT_S", 1e6)
+    monkeypatch.setattr(corpus_claims, "LOCK_TIMEOUT_S", 1e6)
     with subprocess.Popen([sys.executable, "-c", HOLDS, tmp_path]) as process:
         os.waitpid(process.pid, os.WUNTRACED)
         monkeypatch.setattr(signals, "received", lambda: True)  # this alone ends the wait
         try:
-            with pytest.raises(FarmError, match="resume or end"), claims.Claims(tmp_path).locked():
+            with (
+                pytest.raises(FarmError, match="resume or end"),
+                corpus_claims.Claims(tmp_path).locked(),
+            ):
                 pass
         finally:
             process.send_signal(signal.SIGKILL)

@@ -10,8 +10,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.children import last_input
-from fuzzfarm.harness.outcome import INTERRUPTED
+from fuzzfarm.harness.exit_status import INTERRUPTED
+from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.tests.farm import Farm, named
 from fuzzfarm.targets import requirements
 from fuzzfarm.targets.errors import MissingError

@@ -16,12 +16,12 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.children.messages import Begun, Broke, Message
-from fuzzfarm.harness.children.spec import Spec, read
-from fuzzfarm.harness.failures.ends import cause_of
+from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Message
+from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
 from fuzzfarm.targets import descriptors
 

@@ -6,8 +6,8 @@ import pathlib
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.outcome import SHRUNK
 from fuzzfarm.reports.action import github, history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow

@@ -15,16 +15,16 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive.place import open_place
 from fuzzfarm.harness.archive.pull import Pulled, pull
+from fuzzfarm.harness.archive.remote import open_place
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.scrubbing import scrub
+from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.outcome import SHRUNK
 from fuzzfarm.harness.runs.events import RunFinished, from_json
+from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, summary
-from fuzzfarm.harness.runs.tally import together
 from fuzzfarm.reports.action import history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow

@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Iterator
 
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.reports.bench.historic_bugs import Bug
@@ -49,8 +49,10 @@ class Judge:
         name = f"{selected.found.name}:{selected.check_name}@{selected.subject_name}=={version}"
         try:
             if name not in self.open:
-                job = cases.job_of(cases.Case(data, name, pins), self.registry, self.home)
-                replaying = cases.replaying(self.home, job)
+                job = replay_cases.job_of(
+                    replay_cases.Case(data, name, pins), self.registry, self.home
+                )
+                replaying = replay_cases.replaying(self.home, job)
                 self.open[name] = self.stack.enter_context(replaying)
             return self.open[name].run(data)
         except FarmError:

@@ -16,9 +16,10 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.harness.children import last_input, limits
-from fuzzfarm.harness.children.loading import Loaded, load_job
-from fuzzfarm.harness.children.spec import Spec, read
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.workers import limits
+from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.registry import load
 
 ROUND = 5000

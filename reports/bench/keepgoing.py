@@ -15,13 +15,13 @@ import sys
 import time
 from collections.abc import Iterator
 
-from fuzzfarm.harness.children.spec import Spec
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.runs.events import CrashFound, WorkerDied
 from fuzzfarm.harness.runs.options import Options, Stop
-from fuzzfarm.harness.runs.places import Places
+from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.planted.parser import BUGS

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from fuzzfarm.harness.early import ROOT
+from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.reports.bench.minimize_planted import TARGET

@@ -7,7 +7,7 @@ import os
 import signal
 from collections.abc import Callable
 
-from fuzzfarm.harness.children import limits
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.minimize_planted import CHECKS, plant
 from fuzzfarm.targets.kinds import Fuzz
 from fuzzfarm.targets.registry import load

@@ -25,8 +25,8 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.early import ROOT
+from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.kinds import Inputs, inputs_of
 from fuzzfarm.targets.registry import load, open_target
 
@@ -40,7 +40,7 @@ SILENCE_S = 120.0
 class Side:
     """A module that runs the check, and the value of `Spec.sandbox` for it."""
 
-    module: str = "fuzzfarm.harness.children.atheris"
+    module: str = "fuzzfarm.harness.engines.atheris.worker"
     sandbox: str = ""
 
 

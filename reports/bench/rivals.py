@@ -11,8 +11,8 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.children import limits
-from fuzzfarm.harness.early import ROOT
+from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.workers import limits
 
 HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "pytest>=8.3,<10")
 """What HypoFuzz does after a reduction needs an attribute that Hypothesis 6.158 has no more."""

@@ -20,8 +20,8 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.early import ROOT, variables
+from fuzzfarm.harness.early_start import ROOT, variables
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import engine_of

@@ -16,10 +16,10 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.children.messages import Broke, Progress, Refused
-from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.early import variables
+from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.messages import Broke, Progress, Refused
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.kv.servers import Private
 from fuzzfarm.targets.kv.subjects import valkeylite
 from fuzzfarm.targets.kv.wire.server import PROTECTED

@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.runs.telling import preview
+from fuzzfarm.harness.runs.crash_description import preview
 from fuzzfarm.targets import rows
 from fuzzfarm.targets.wire import dialogs
 

@@ -20,8 +20,8 @@ import jinja2
 from markupsafe import Markup
 
 from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.runs.crash_description import preview
 from fuzzfarm.harness.runs.summary import counted
-from fuzzfarm.harness.runs.telling import preview
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
 from fuzzfarm.reports.pages.bugs import URGENCY, Bug, place

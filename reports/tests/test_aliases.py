@@ -5,12 +5,12 @@ import json
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.rulings import NONE, Merged, Rulings, Split
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.runs import events
-from fuzzfarm.harness.runs.journal import Journal
+from fuzzfarm.harness.runs.event_log import Journal
 from fuzzfarm.harness.tests.older import make_older
 from fuzzfarm.harness.tests.test_older_crashes import hang
 from fuzzfarm.reports.cli import reports
@@ -30,7 +30,7 @@ def home(tmp_path):
 @pytest.fixture
 def build(home, capsys):
     def built(form):
-        assert outcome.run(reports, ["build", "--format", form, "--home", str(home.root)]) == 0
+        assert exit_status.run(reports, ["build", "--format", form, "--home", str(home.root)]) == 0
         return capsys.readouterr().out
 
     return built

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.runs.event_log import Journal
 from fuzzfarm.harness.runs.events import RunFinished, RunStarted, Said
-from fuzzfarm.harness.runs.journal import Journal
 from fuzzfarm.reports.cli import reports
 
 
@@ -21,7 +21,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of `reports ARGS`."""
-    code = outcome.run(reports, args)
+    code = exit_status.run(reports, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 

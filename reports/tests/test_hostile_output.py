@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 import click
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import Home
@@ -85,7 +85,7 @@ def command(
     """Return a function that runs a command, checks its output, and returns code and stdout."""
 
     def run(group: click.Group, *arguments: str) -> tuple[int, str]:
-        code = outcome.run(group, arguments)
+        code = exit_status.run(group, arguments)
         out, err = capsys.readouterr()
         assert (leaks(out + err), live_parts(out + err)) == (False, []), out + err
         return code, out
@@ -212,7 +212,7 @@ def test_mistakes_and_our_own_tracebacks_are_guarded(command: Command) -> None:
         raise KeyError(f"{TOKEN} ##[a") from ValueError("\n::error::\x1b")
 
     broken.add_command(click.Command("go"))
-    assert command(broken, "go")[0] == outcome.BROKEN
+    assert command(broken, "go")[0] == exit_status.BROKEN
     assert command(triage, "show", f"{TOKEN}##[a")[0] == 2
     assert command(triage, f"--{TOKEN}\n::error::")[0] == 2
 

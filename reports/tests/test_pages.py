@@ -8,7 +8,7 @@ import shutil
 import pytest
 from selenium_axe_python import Axe
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.cli import reports
@@ -38,7 +38,7 @@ def home(tmp_path):
 def built(home, *options):
     file = home.root.with_name("page.html")
     words = ["build", "--format", "html", "--home", str(home.root), "--output", str(file)]
-    assert outcome.run(reports, [*words, *options]) == 0
+    assert exit_status.run(reports, [*words, *options]) == 0
     return file
 
 

@@ -11,10 +11,10 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import crash_id, title
 from fuzzfarm.harness.failures.masked import masked
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.masking import mask
 from fuzzfarm.targets.selection import Selected

@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.jobs.cases import target_of
+from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.patterns import parse
 from fuzzfarm.targets.registry import discover

@@ -9,7 +9,7 @@ import signal
 
 import click
 
-from fuzzfarm.harness.failures import last_words
+from fuzzfarm.harness.failures import server_output
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
@@ -42,7 +42,7 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
             failure = read(text)
             if failure and (why := doubt(failure, text)):
                 click.echo(f"triage: {name}: not sure: {why}", err=True)
-            failure = failure or (last_words.death(died, text) if died else None)
+            failure = failure or (server_output.death(died, text) if died else None)
             line = _line(failure, text, died) if failure else line
             reason = "" if failure else "no complete traceback or native stack"
         except OSError as error:
@@ -61,7 +61,9 @@ def _line(failure: Failure, text: str, died: str | None) -> str:
     if hidden == text:
         return line
     # Reading a log cuts and rewrites its messages, so the log is masked first and read again.
-    shown = read(hidden) or (last_words.death(died, hidden) if died else masked(failure, Scope()))
+    shown = read(hidden) or (
+        server_output.death(died, hidden) if died else masked(failure, Scope())
+    )
     return shown_line(line, shown, own=())
 
 

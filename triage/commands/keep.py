@@ -10,7 +10,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.home import default_root, find_home
-from fuzzfarm.harness.jobs.cases import target_of
+from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.patterns import parse
 from fuzzfarm.targets.registry import discover

@@ -13,8 +13,8 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.outcome import INTERRUPTED
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.masking import hidden
 from fuzzfarm.targets.registry import discover

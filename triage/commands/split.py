@@ -11,7 +11,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.rulings import Rulings, Split
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.jobs.cases import target_of
+from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.registry import discover
 from fuzzfarm.triage.decisions import decide, without

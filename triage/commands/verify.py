@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.registry import discover
 from fuzzfarm.triage import damage
@@ -55,7 +55,7 @@ def command(
     for crash in chosen:
         for selection in [on] if on else _selections(crash):
             try:
-                case = cases.of_crash(crash, registry, selection)
+                case = replay_cases.of_crash(crash, registry, selection)
                 done = verify(store, registry, crash, case, times)
             except FarmError as refused:
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)

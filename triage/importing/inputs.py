@@ -7,10 +7,10 @@ import hashlib
 
 from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.runs.trials import TRIES
+from fuzzfarm.harness.runs.reproduction import TRIES
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.registry import Registry
 from fuzzfarm.triage.importing.entry import Entry
@@ -39,6 +39,6 @@ def crash_of(job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash |
     for tries in range(1, TRIES + 1):
         failure = replayer.run(data).failure
         if failure is not None:
-            seen = cases.sighting(job, failure, data, run_of(job, data), entry.time_s)
+            seen = replay_cases.sighting(job, failure, data, run_of(job, data), entry.time_s)
             return of(dataclasses.replace(seen, failed=1, tries=tries))
     return None

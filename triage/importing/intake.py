@@ -12,8 +12,8 @@ from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.targets.registry import Registry
 from fuzzfarm.triage.importing import stored
 from fuzzfarm.triage.importing.archives import Unpacker

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Callable, Sequence
 
-from fuzzfarm.harness.children.outlines import Outline
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.protocol.outlines import Outline
 
 
 class Clean:

@@ -15,10 +15,10 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness.children.batches import CAPACITY, Want
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets import dictionaries, rows
 from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kinds import Check, OfBytes, Tests, Wire

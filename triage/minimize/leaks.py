@@ -6,8 +6,8 @@ import time
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.cases import replaying
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.triage.minimize.jobs import Result
 
 

@@ -17,7 +17,9 @@ import struct
 import time
 from collections.abc import Callable, Iterator
 
-from fuzzfarm.harness.children.batches import (
+from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.batches import (
     CANCELLED,
     HEADER,
     LEAVE,
@@ -26,10 +28,8 @@ from fuzzfarm.harness.children.batches import (
     WANT,
     Want,
 )
-from fuzzfarm.harness.children.messages import Broke, Message, Other, Ready, Refused, Tried
-from fuzzfarm.harness.children.spec import Spec
-from fuzzfarm.harness.failures.ends import cause_of
-from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.messages import Broke, Message, Other, Ready, Refused, Tried
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.problem import LOOKAHEAD, LOOKAHEAD_BYTES
 from fuzzfarm.triage.minimize.search import TimeIsUp

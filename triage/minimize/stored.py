@@ -27,7 +27,7 @@ from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.registry import Registry
@@ -57,7 +57,7 @@ def minimize_crash(
     FarmError or MissingError when it cannot be run at all. A crash that does not fail any more is
     noted as such, and its input stays what it is.
     """
-    job = cases.job_of(cases.of_crash(crash, registry), registry, home)
+    job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
     place = crashes.place(home, crash.id)
     unfinished = place / UNFINISHED
@@ -146,7 +146,7 @@ def _record_others(
 
 def _sighting(job: Job, failure: Failure, data: bytes, run: str) -> Sighting:
     """Sighting of what a clean process showed."""
-    seen = cases.sighting(job, failure, data, run, time.time())
+    seen = replay_cases.sighting(job, failure, data, run, time.time())
     return dataclasses.replace(seen, failed=1, tries=1)
 
 

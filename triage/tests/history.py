@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import cases
-from fuzzfarm.harness.jobs.cases import Case
+from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.registry import discover
 
 PROJECT = pathlib.Path(__file__).parent / "historic"
@@ -52,11 +52,11 @@ def store(home: Home, selection: str, data: bytes, project: pathlib.Path = PROJE
     """Run `data` on `selection` in a clean process and keep the crash that it is."""
     case = Case(data, selection)
     with _inside(project):
-        job = cases.job_of(case, discover(), home)
-        with cases.replaying(home, job) as replays:
+        job = replay_cases.job_of(case, discover(), home)
+        with replay_cases.replaying(home, job) as replays:
             failure = replays.run(data).failure
     assert failure is not None, f"{selection} does not fail"
-    seen = cases.sighting(job, failure, data, "by-hand", time.time())
+    seen = replay_cases.sighting(job, failure, data, "by-hand", time.time())
     sighting = dataclasses.replace(seen, failed=1, tries=1)
     crash, _ = crashes.record(home, sighting)
     return crash

@@ -6,7 +6,7 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Sighting
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -53,6 +53,6 @@ def content(home: Home) -> dict[str, bytes]:
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str | pathlib.Path) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of `triage ARGS`."""
-    code = outcome.run(triage, [str(arg) for arg in args])
+    code = exit_status.run(triage, [str(arg) for arg in args])
     shown = capsys.readouterr()
     return code, shown.out, shown.err

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, open_home
@@ -95,7 +95,7 @@ def found(home: Home, project: pathlib.Path, version: str = "2.0") -> Crash:
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of `triage bisect ARGS`."""
-    code = outcome.run(command, args)
+    code = exit_status.run(command, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 

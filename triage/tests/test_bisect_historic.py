@@ -7,7 +7,7 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests.history import BUGS, PROJECT, store
@@ -36,7 +36,7 @@ def test_names_the_version_that_fixed_a_historic_bug(
     home = open_home(tmp_path / "home")
     bug = BUGS[name]
     crash = store(home, f"{bug.selection}=={bug.vulnerable}", bug.data)
-    code = outcome.run(command, [crash.id, "--home", str(home.root), "--json"])
+    code = exit_status.run(command, [crash.id, "--home", str(home.root), "--json"])
     record = json.loads(capsys.readouterr().out)
     first_bad, first_fixed = CHANGES[name]
     assert (code, record["finished"], record["first_fixed"]) == (0, True, first_fixed)

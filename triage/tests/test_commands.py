@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Sighting
 from fuzzfarm.harness.crashes.store import Trial, change, record, tried
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -43,7 +43,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of `triage ARGS`."""
-    code = outcome.run(triage, args)
+    code = exit_status.run(triage, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 

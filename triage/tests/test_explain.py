@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Sighting
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -62,7 +62,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of the command."""
     assert isinstance(command, click.Command)
-    code = outcome.run(command, args)
+    code = exit_status.run(command, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.home import Home, open_home
@@ -32,7 +32,7 @@ def export(capsys: pytest.CaptureFixture[str]) -> Export:
     """Exit code, stdout and stderr of `triage export ARGS`."""
 
     def ran(*args: str) -> tuple[int, str, str]:
-        code = outcome.run(command, args)
+        code = exit_status.run(command, args)
         shown = capsys.readouterr()
         return code, shown.out, shown.err
 

@@ -12,7 +12,7 @@ import jsonschema
 import pytest
 from markdown_it import MarkdownIt
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Trial, of
 from fuzzfarm.harness.crashes.rulings import Accepted
 from fuzzfarm.harness.crashes.store import change, crashes, record
@@ -30,10 +30,10 @@ EVIL = (
 )
 FRAMES = (
     Frame(
-        "fuzzfarm.harness.children.replay",
+        "fuzzfarm.harness.workers.replay",
         "execute",
         50,
-        "/elsewhere/fuzzfarm/harness/children/replay.py",
+        "/elsewhere/fuzzfarm/harness/workers/replay.py",
     ),
     Frame("probes.frail.read", "check", 7, "/project/probes/frail/read.py"),
     Frame("frail.inner", "Reader.read", 12, "/v/lib/python3.11/site-packages/frail/inner.py"),
@@ -128,7 +128,7 @@ def test_sarif_says_where_and_what_became_of_it() -> None:
         "json/decoder.py",
         "frail/inner.py",
         "probes/frail/read.py",
-        "fuzzfarm/harness/children/replay.py",
+        "fuzzfarm/harness/workers/replay.py",
     ]
 
 
@@ -209,6 +209,6 @@ def test_json_is_read_back_without_loss(
     path = tmp_path / "export.json"
     path.write_text(records.document(before), encoding="ascii")
     for store in (other, home, other):
-        assert outcome.run(import_.command, [str(path), "--home", str(store.root)]) == 0
+        assert exit_status.run(import_.command, [str(path), "--home", str(store.root)]) == 0
         assert list(crashes(store)) == before
     capsys.readouterr()

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.environments import find_uv
 from fuzzfarm.triage.commands.export import command
@@ -69,7 +69,7 @@ def test_a_historic_bug(
     crash = store(home, f"{bug.selection}=={bug.vulnerable}", bug.data)
     test = tmp_path / "test_bug.py"
     arguments = [crash.id, "--format", "pytest", "-o", str(test), "--home", str(home.root)]
-    assert outcome.run(command, arguments) == 0
+    assert exit_status.run(command, arguments) == 0
     package = crash.package
     assert f"pip install pytest {package}=={bug.vulnerable}" in test.read_text(encoding="utf-8")
     assert run_in_bare_environment(bare, f"{package}=={bug.vulnerable}", test) == 1

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.triage.commands.file import command
 from fuzzfarm.triage.github import marks, tracker
@@ -210,7 +210,7 @@ def test_the_token_comes_from_the_environment_and_goes_nowhere(
     monkeypatch.setenv("GH_TOKEN", f"  {TOKEN}\n")
     monkeypatch.setenv("GITHUB_API_URL", desk.hub.url)
     again = ["--all-new", "--yes", "--repo", REPO, "--home", str(desk.home.root)]
-    assert outcome.run(command, again) == 0
+    assert exit_status.run(command, again) == 0
     monkeypatch.setenv("GITHUB_TOKEN", f"{TOKEN} and more")
     code, _, err = desk.file()
     assert code == 2

@@ -12,7 +12,7 @@ from pathlib import Path
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Sighting, Trial, tried
 from fuzzfarm.harness.crashes.store import change, crashes, load, record
 from fuzzfarm.harness.home import Home, open_home
@@ -109,7 +109,7 @@ def imported(root: Path, sources: Iterable[Home]) -> Home:
     home, told = open_home(root), io.StringIO()
     args = ["import", *(str(source.root) for source in sources), "--home", str(home.root)]
     with contextlib.redirect_stdout(told), contextlib.redirect_stderr(told):
-        assert outcome.run(triage, args) == 0, told.getvalue()
+        assert exit_status.run(triage, args) == 0, told.getvalue()
     return home
 
 

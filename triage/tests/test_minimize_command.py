@@ -14,21 +14,21 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.harness import early, outcome
+from fuzzfarm.harness import early_start, exit_status
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.rulings import Split as SplitRuling
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.jobs import cases
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.triage.commands.minimize import command
 from fuzzfarm.triage.minimize.jobs import Options
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, project_of
 
-ROOT = pathlib.Path(early.ROOT)
+ROOT = pathlib.Path(early_start.ROOT)
 NOISE = bytes(range(48, 65)) * 60
 
 
@@ -49,19 +49,19 @@ def home(tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.Monk
 def stored(home: Home, name: str, data: bytes, decided: Rulings = rulings.NONE) -> Crash:
     """The crash that `data` shows, as a run would have stored it."""
     job = job_of(f"{name}:read", home.root)
-    with cases.replaying(home, job) as replays:
+    with replay_cases.replaying(home, job) as replays:
         failure = replays.run(data).failure
     assert failure is not None
-    case = cases.Case(data, job.name)
+    case = replay_cases.Case(data, job.name)
     crash, _ = crashes.record(
-        home, cases.sighting(job, failure, case.data, "run-1", time.time()), decided
+        home, replay_cases.sighting(job, failure, case.data, "run-1", time.time()), decided
     )
     return crash
 
 
 def ran(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, str]:
     """Exit code, stdout and stderr of `triage minimize ARGUMENTS`."""
-    code = outcome.run(command, arguments)
+    code = exit_status.run(command, arguments)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 
@@ -146,7 +146,7 @@ def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> Non
         [
             sys.executable,
             "-c",
-            "import signal, sys; from fuzzfarm.harness import outcome;"
+            "import signal, sys; from fuzzfarm.harness import exit_status as outcome;"
             "from fuzzfarm.triage.commands.minimize import command;"
             # Background jobs of a shell, these tests maybe among them, are born deaf to it.
             "signal.signal(signal.SIGINT, signal.default_int_handler);"
@@ -167,7 +167,7 @@ def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> Non
         pause(0.01)
     process.send_signal(signal.SIGINT)
     out, err = process.communicate(timeout=60)
-    assert process.returncode == outcome.INTERRUPTED, err
+    assert process.returncode == exit_status.INTERRUPTED, err
     assert len(unfinished.read_bytes()) < len(NOISE)
     assert "Traceback" not in err
     assert out == "" or "interrupted: run it again to go on" in out

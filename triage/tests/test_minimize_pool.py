@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness.children.batches import Want
-from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.harness.protocol.batches import Want
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.pool import MAX_DEATHS, Pool, Way

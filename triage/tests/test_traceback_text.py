@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tracebacks.files import MAX_BYTES
@@ -342,7 +342,7 @@ def test_the_command_names_every_file(
     huge, clean = tmp_path / "huge.log", tmp_path / "clean.txt"
     huge.write_text("INFO nothing\n" * (MAX_BYTES // 12) + told["plain"], encoding="utf-8")
     clean.write_text(told["native"], encoding="utf-8")
-    code = outcome.run(triage, ["fingerprint", str(huge), str(clean)])
+    code = exit_status.run(triage, ["fingerprint", str(huge), str(clean)])
     assert capsys.readouterr().out.splitlines() == [
         f"{huge}\t{NAMES['plain']}",
         f"{clean}\t{NAMES['native']}",
@@ -358,7 +358,7 @@ def test_files_without_a_failure_are_named(
     for file, data in contents.items():
         (tmp_path / file).write_bytes(data)
     paths = [str(tmp_path / file) for file in (*contents, "missing")]
-    assert outcome.run(triage, ["fingerprint", *paths]) == 2
+    assert exit_status.run(triage, ["fingerprint", *paths]) == 2
     shown = capsys.readouterr()
     assert shown.out.splitlines() == [f"{path}\tnone" for path in paths]
     assert len(shown.err.splitlines()) == len(paths)
@@ -371,10 +371,12 @@ def test_the_log_of_a_dead_server_is_named_by_what_it_said_last(
     words, failed = tmp_path / "words.log", tmp_path / "failed.log"
     words.write_text("12:00:01 [77] listening\n12:00:02 [77] FATAL: no slot for 'x' left\n")
     failed.write_text(told["plain"], encoding="utf-8")
-    assert outcome.run(triage, ["fingerprint", "--died", "exit 3", str(words), str(failed)]) == 0
+    assert (
+        exit_status.run(triage, ["fingerprint", "--died", "exit 3", str(words), str(failed)]) == 0
+    )
     assert capsys.readouterr().out.splitlines() == [
         f"{words}\tv2|death|exit 3|-|no slot for _ left",
         f"{failed}\t{NAMES['plain']}",
     ]
-    assert outcome.run(triage, ["fingerprint", "--died", "old age", str(words)]) == 2
+    assert exit_status.run(triage, ["fingerprint", "--died", "old age", str(words)]) == 2
     assert "SIGSEGV" in capsys.readouterr().err

@@ -10,7 +10,7 @@ import itertools
 import re
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes.older import TYPES
+from fuzzfarm.harness.crashes.migration import TYPES
 from fuzzfarm.harness.failures.failure import (
     MAX_CHAIN,
     MAX_FRAMES,

@@ -20,11 +20,11 @@ def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json:
 
     Nothing there is changed, and merging again changes nothing. `triage import` brings crashes.
     """
-    from fuzzfarm.harness.archive import union
+    from fuzzfarm.harness.archive import merge
 
-    others = [union.opened(path) for path in homes]
+    others = [merge.opened(path) for path in homes]
     store = open_home(home or default_root())
-    done = [union.merge(store, other) for other in others]
+    done = [merge.merge(store, other) for other in others]
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(merged) for merged in done], indent=2))
         return

@@ -49,16 +49,16 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
 
 def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     """The jobs that measure, by corpus; those that cannot are told."""
-    from fuzzfarm.harness.archive import kept
+    from fuzzfarm.harness.archive import local_corpus
     from fuzzfarm.harness.archive.pack import Key
-    from fuzzfarm.harness.children.backlog import FEW
     from fuzzfarm.harness.jobs.plan import make_jobs
-    from fuzzfarm.harness.runs.claims import Claims
     from fuzzfarm.harness.runs.corpora import reader_of
+    from fuzzfarm.harness.runs.corpus_claims import Claims
+    from fuzzfarm.harness.workers.corpus_backlog import FEW
     from fuzzfarm.targets.registry import discover
 
     registry = discover()
-    large = {key for key in kept.keys(store) if len(kept.files(store, key)) > FEW}
+    large = {key for key in local_corpus.keys(store) if len(local_corpus.files(store, key)) > FEW}
     targets = sorted({key.target for key in large} & registry.found.keys())
     texts = selections or tuple(f"{target}:*@*" for target in targets)
     jobs, missing = make_jobs(texts, registry, store, (), 1) if texts else ([], [])
@@ -67,7 +67,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     found: dict[Key, list[Job]] = {}
     for job in jobs:
         key = Key(job.selected.found.name, job.corpus)
-        known = Claims(kept.claims(store, key)).path(reader_of(job)).exists()
+        known = Claims(local_corpus.claims(store, key)).path(reader_of(job)).exists()
         if key not in large or not (selections or known):
             continue
         if job.engine != "atheris":

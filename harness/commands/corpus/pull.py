@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.outcome import SHRUNK
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.archive.pull import Pulled
@@ -29,8 +29,8 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
     With several, the first that gives all that it remembers; the others are spare copies. Exit 4
     when none does: the corpus is gone, has shrunk or is damaged. What could be read is here then.
     """
-    from fuzzfarm.harness.archive.place import open_place
     from fuzzfarm.harness.archive.pull import pull
+    from fuzzfarm.harness.archive.remote import open_place
 
     store = open_home(home or default_root())
     opened = [open_place(place) for place in places]

@@ -25,8 +25,8 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
     bucket are in the usual variables: AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
     AWS_REGION.
     """
-    from fuzzfarm.harness.archive.place import open_place
     from fuzzfarm.harness.archive.push import Push
+    from fuzzfarm.harness.archive.remote import open_place
 
     store = find_home(home or default_root())
     there = open_place(place)

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 def command(home: pathlib.Path | None, as_json: bool) -> None:
     """Show the corpus of each check: inputs, bytes, oldest and newest; and how many of them each
     subject needs, has not measured, or has set aside because they failed."""
-    from fuzzfarm.harness.archive import kept, stats
+    from fuzzfarm.harness.archive import local_corpus, stats
 
     store = find_home(home or default_root())
-    found = [stats.of(store, key) for key in kept.keys(store)]
+    found = [stats.of(store, key) for key in local_corpus.keys(store)]
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in found], indent=2))
         return

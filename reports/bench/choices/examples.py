@@ -11,7 +11,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.harness.children import start
+from fuzzfarm.harness.workers import startup
 from fuzzfarm.reports.bench.choices.cases import Case, case_named, module_of
 
 SCRIPT = ["push", "push", "push", "loop", "if", "loop", "mark", "end", "end", "end", "jump"]
@@ -93,7 +93,7 @@ def show(case: Case) -> None:
 
 def main(arguments: list[str]) -> int:
     """Run it in this process."""
-    start.begin()
+    startup.begin()
     case = case_named(arguments[0])
     try:
         show(case)

@@ -18,7 +18,7 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.configuration import set_hypothesis_home_dir
 
-from fuzzfarm.harness.children import bytecode
+from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.reports.bench.choices.cases import Case, case_named, test_of
 from fuzzfarm.reports.bench.choices.planted import SIGN, planted_named, test_of_fault
 
@@ -114,7 +114,7 @@ class Referee:
 def _make_tables() -> None:
     """Make the tables of Unicode, as where Hypothesis ran before. They take seconds, so they are
     kept where workers keep theirs; what else Hypothesis stores stays in the folder of this run."""
-    kept = bytecode.folder()
+    kept = code_cache.folder()
     set_hypothesis_home_dir(None if kept is None else kept / "hypothesis")
     st.text().validate()
     set_hypothesis_home_dir(None)

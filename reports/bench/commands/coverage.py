@@ -16,11 +16,11 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from fuzzfarm.harness import tracing
+from fuzzfarm.harness import line_coverage
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.tracing import Part
+from fuzzfarm.harness.line_coverage import Part
 from fuzzfarm.reports.bench.bugs_rivals import Attempt, run_rival
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.errors import FarmError
@@ -95,8 +95,8 @@ def _row(case: Case, seconds: float, seed: int) -> Row:
             check=False,
             timeout=seconds + 300,
         )
-        ours = [tracing.inputs_of(job, home) for job in jobs]
-        seeds = [tracing.inputs_of(job, open_home(folder / "empty")) for job in jobs]
+        ours = [line_coverage.inputs_of(job, home) for job in jobs]
+        seeds = [line_coverage.inputs_of(job, open_home(folder / "empty")) for job in jobs]
         bare = [_plain(job, folder, (seconds / len(jobs), seed), bare=True) for job in jobs]
         plain = [_plain(job, folder, (seconds / len(jobs), seed), bare=False) for job in jobs]
         seeded = [kept + given for kept, given in zip(plain, seeds, strict=True)]
@@ -123,9 +123,9 @@ def _branches(
     folders = []
     for number, (job, paths) in enumerate(zip(jobs, inputs, strict=True)):
         folders.append(folder / str(number))
-        tracing.trace(job, paths, folders[-1])
+        line_coverage.trace(job, paths, folders[-1])
     files: list[Part] = [
-        part for part in tracing.combine(folders, None)[:-1] if f"/{case.files}" in part.name
+        part for part in line_coverage.combine(folders, None)[:-1] if f"/{case.files}" in part.name
     ]
     return sum(part.branches for part in files), sum(part.all_branches for part in files)
 

@@ -18,14 +18,14 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any
 
-from fuzzfarm.harness import early
+from fuzzfarm.harness import early_start
 from fuzzfarm.harness.failures.failure import from_death, to_record
 from fuzzfarm.reports.bench.fingerprints import commits
 from fuzzfarm.reports.bench.fingerprints.labelled import Sighting, live_file, text_file
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package, planted
 
 HERE = pathlib.Path(__file__).parent
-ROOT = pathlib.Path(early.ROOT)
+ROOT = pathlib.Path(early_start.ROOT)
 """Where the farm is imported from."""
 TIMEOUT_S = 60.0
 """Wall seconds that a child may take; most need a tenth of a second."""

@@ -9,7 +9,7 @@ import signal
 
 import pytest
 
-from fuzzfarm.harness.children import limits
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets import faults, remarks
 from fuzzfarm.targets.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.kv import subjects

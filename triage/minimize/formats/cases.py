@@ -16,7 +16,7 @@ from typing import Any
 
 from hypothesis.database import choices_from_bytes, choices_to_bytes
 
-from fuzzfarm.harness.children.outlines import Item, Outline
+from fuzzfarm.harness.protocol.outlines import Item, Outline
 from fuzzfarm.triage.minimize.passes.sequences import (
     blocks,
     cut_head,

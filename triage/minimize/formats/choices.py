@@ -17,13 +17,13 @@ from hypothesis.database import choices_from_bytes, choices_to_bytes
 from hypothesis.errors import Flaky
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.harness.children.choices.internals import (
+from fuzzfarm.harness.engines.choices.internals import (
     ChoiceT,
     ConjectureData,
     InterestingOrigin,
     sort_key,
 )
-from fuzzfarm.harness.children.choices.shrink import run_shrinker
+from fuzzfarm.harness.engines.choices.shrink import run_shrinker
 
 V = TypeVar("V")
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import sys
 
-from fuzzfarm.harness.children import instrument, limits
+from fuzzfarm.harness.instrumentation import import_hook
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.choices import referee
 
 
@@ -20,7 +21,7 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     told = referee.read(arguments[0])
     watcher = referee.Referee(told)
-    instrument.install(watcher.case.instrument)
+    import_hook.install(watcher.case.instrument)
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
     atheris.Setup(["atheris", f"-seed={told.seed}"], test.hypothesis.fuzz_one_input)

@@ -6,7 +6,7 @@ import itertools
 import sys
 from typing import Any
 
-from fuzzfarm.harness.children import limits
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.choices import referee
 from fuzzfarm.reports.bench.hypothesis_loop import ROUND
 

@@ -6,13 +6,14 @@ import os
 import pathlib
 import sys
 
-from fuzzfarm.harness.children import instrument, life, limits, words
-from fuzzfarm.harness.children.channel import Channel
-from fuzzfarm.harness.children.choices import questions
-from fuzzfarm.harness.children.choices.__main__ import Engine
-from fuzzfarm.harness.children.choices.cases import of_test
-from fuzzfarm.harness.children.loading import Loaded
-from fuzzfarm.harness.children.spec import Spec
+from fuzzfarm.harness.engines.choices import string_hooks
+from fuzzfarm.harness.engines.choices.cases import of_test
+from fuzzfarm.harness.engines.choices.worker import Engine
+from fuzzfarm.harness.instrumentation import code_words, import_hook
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.reports.bench.choices import referee
 from fuzzfarm.targets import vocabulary
 from fuzzfarm.targets.kinds import Inputs, Machine, Subject
@@ -25,10 +26,10 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     told = referee.read(arguments[0])
     watcher = referee.Referee(told)
-    instrument.install(watcher.case.instrument, questions.rewritten, life.hooks())
+    import_hook.install(watcher.case.instrument, string_hooks.rewritten, lifecycle.hooks())
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
-    vocabulary.set_words(words.words_of(watcher.case.instrument))
+    vocabulary.set_words(code_words.words_of(watcher.case.instrument))
     corpus = pathlib.Path(told.folder) / "corpus"
     corpus.mkdir()
     nowhere = os.open(os.devnull, os.O_WRONLY)

@@ -1,0 +1,189 @@
+"""The corpora that a home keeps, as files and ledgers: what is there, and how more is taken in."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import os
+import pathlib
+import re
+import stat
+from collections.abc import Iterable, Iterator, Mapping
+
+from fuzzfarm.harness.archive.pack import (
+    CLAIMED_LETTER,
+    INPUT_BYTES,
+    UNKNOWN,
+    WEIGHT,
+    Item,
+    Key,
+    is_folder,
+    is_ledger,
+)
+from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger
+from fuzzfarm.harness.runs.corpus_claims import OLD_COUNT, Claims
+from fuzzfarm.harness.workers.corpus_backlog import read_plain
+
+_SHA256 = re.compile(r"[0-9a-f]{64}")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class File:
+    """An input of a corpus as the file system sees it."""
+
+    size_bytes: int
+    time_s: float
+    """When it was written, Unix seconds."""
+
+
+def keys(home: Home) -> list[Key]:
+    """The corpora of a home that have a folder, in order."""
+    targets = _folders(home.root / "corpus")
+    found = (Key(target.name, check.name) for target in targets for check in _folders(target))
+    return sorted(key for key in found if is_folder(key.target) and is_folder(key.check))
+
+
+def _folders(path: pathlib.Path) -> list[pathlib.Path]:
+    with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+        return [inner for inner in path.iterdir() if inner.is_dir() and inner.name[0] != "."]
+    return []
+
+
+def files(home: Home, key: Key) -> dict[str, File]:
+    """The inputs of a corpus by name; what a run has not taken in yet is none."""
+    found: dict[str, File] = {}
+    with contextlib.suppress(FileNotFoundError), os.scandir(folder(home, key)) as entries:
+        for entry in entries:
+            if _SHA256.fullmatch(entry.name):
+                with contextlib.suppress(FileNotFoundError):  # a run has just removed it
+                    status = entry.stat(follow_symlinks=False)
+                    if stat.S_ISREG(status.st_mode):
+                        found[entry.name] = File(status.st_size, status.st_mtime)
+    return found
+
+
+def folder(home: Home, key: Key) -> pathlib.Path:
+    """Folder with the inputs of a corpus."""
+    return home.corpus(key.target, key.check)
+
+
+def claims(home: Home, key: Key) -> pathlib.Path:
+    """Folder with the ledgers of a corpus, one for each subject."""
+    return folder(home, key).parent / ".claims" / key.check
+
+
+def ledgers(home: Home, key: Key) -> dict[str, Mapping[str, str]]:
+    """Verdicts on the inputs of a corpus: by name of the subject's ledger, then of the input."""
+    with contextlib.suppress(FileNotFoundError):
+        return {
+            path.name: _verdicts(path)
+            for path in claims(home, key).iterdir()
+            if is_ledger(path.name) and not path.name.endswith(OLD_COUNT)
+        }
+    return {}
+
+
+def _verdicts(path: pathlib.Path) -> Mapping[str, str]:
+    ledger = Ledger(path)
+    ledger.news()
+    return ledger.verdicts
+
+
+def letters(told: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
+    """Letters for the verdicts on one input, by name of the ledger, as a pack has them."""
+    return {
+        ledger: verdicts[name] or CLAIMED_LETTER
+        for ledger, verdicts in told.items()
+        if name in verdicts
+    }
+
+
+def content(home: Home, key: Key, name: str) -> bytes | None:
+    """An input; None when it is gone, damaged, or too large to travel."""
+    try:
+        data = read_plain(os.fspath(folder(home, key) / name), INPUT_BYTES)
+    except OSError:
+        return None
+    return data if data is not None and hashlib.sha256(data).hexdigest() == name else None
+
+
+def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
+    """Store an input under its name, the SHA-256 of `data`; whether it was new.
+
+    `time_s`: when it was first written, Unix seconds, if that was before now.
+    """
+    if path.exists():
+        return False
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_atomic(path, data, durable=False)
+    if time_s is not None:
+        os.utime(path, (time_s, time_s))
+    return True
+
+
+class Intake:
+    """Takes inputs with their verdicts into the corpora of a home; `close` it at the end.
+
+    What this home measured itself counts more than what others did, and an input that it measured
+    and removed is not brought back.
+    """
+
+    def __init__(self, home: Home) -> None:
+        self._home = home
+        self._ledgers: dict[Key, dict[str, Mapping[str, str]]] = {}
+        self._names: dict[Key, set[str]] = {}
+        self._said: dict[Key, dict[str, dict[str, str]]] = {}
+        """New verdicts as letters, by corpus, ledger and input."""
+        self.new = self.new_bytes = 0
+        """Inputs that this home did not have, and their size."""
+
+    def has(self, key: Key, name: str) -> bool:
+        """Whether nothing would be gained by the input."""
+        if key not in self._names:
+            self._names[key] = set(files(self._home, key))
+            self._ledgers[key] = ledgers(self._home, key)
+        if name in self._names[key]:
+            return True
+        told = [said[name] for said in self._ledgers[key].values() if name in said]
+        return bool(told) and all(verdict == IDLE for verdict in told)
+
+    def take(self, item: Item) -> None:
+        """Store an input, whose content fits its name, unless it is known."""
+        known = self.has(item.key, item.name)
+        if item.data is not None and not known:
+            path = folder(self._home, item.key) / item.name
+            if keep(path, item.data, item.time_s):
+                self.new += 1
+                self.new_bytes += len(item.data)
+            self._names[item.key].add(item.name)
+        for ledger, letter in item.verdicts.items():
+            said = self._said.setdefault(item.key, {}).setdefault(ledger, {})
+            own = self._ledgers[item.key].get(ledger, {}).get(item.name)
+            least = said.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
+            if not own and WEIGHT[letter] > WEIGHT[least]:
+                said[item.name] = letter
+
+    def close(self) -> None:
+        """Write the verdicts down."""
+        for key, said in self._said.items():
+            place = Claims(claims(self._home, key))
+            place.prepare()
+            with place.locked_if_free():
+                for ledger, told in said.items():
+                    verdicts = {
+                        name: CLAIMED if letter == CLAIMED_LETTER else letter
+                        for name, letter in told.items()
+                    }
+                    Ledger(claims(self._home, key) / ledger).write(verdicts)
+        self._said.clear()
+
+
+def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
+    """These inputs of a corpus with their verdicts; those that cannot travel are left out."""
+    there, told = files(home, key), ledgers(home, key)
+    for name in names:
+        data = content(home, key, name) if name in there else None
+        if data is not None:
+            yield Item(key, name, data, int(there[name].time_s), letters(told, name))

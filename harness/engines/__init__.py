@@ -1,0 +1,1 @@
+"""The Engine interface, its registry, and one package for each engine."""

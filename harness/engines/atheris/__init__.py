@@ -1,0 +1,1 @@
+"""The atheris engine."""

@@ -1,0 +1,384 @@
+"""The atheris engine: runs one `Fuzz` check until told to stop, through crashes and hangs.
+
+libFuzzer's own lines go to the stats pipe, stdout and stderr of the code under test to the job's
+log. SIGTERM ends the process at once: corpus and sightings are on disk and on the pipe already.
+"""
+
+from __future__ import annotations
+
+import collections
+import hashlib
+import os
+import pathlib
+import signal
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from typing import Any, cast
+
+from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
+from fuzzfarm.harness.engines.atheris.mutator import mixed
+from fuzzfarm.harness.instrumentation import branch_counts, code_words, missing_coverage
+from fuzzfarm.harness.instrumentation.comparisons import STRETCH, Compares
+from fuzzfarm.harness.instrumentation.coverage import Counters, Incidence, find_counters
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import leaks, lifecycle, limits
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
+from fuzzfarm.harness.workers.lifecycle import BROKE
+from fuzzfarm.harness.workers.loading import Loaded, Mutate
+from fuzzfarm.harness.workers.uncaught_errors import noted as strays
+from fuzzfarm.harness.workers.uncaught_errors import raise_first
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets import dictionaries, exemptions, remarks, vocabulary
+from fuzzfarm.targets.kinds import Fuzz
+
+Run = Callable[[bytes, Any], object]
+Execute = Any  # a function whose __code__ the watch looks for
+
+REPORT_S = 0.5
+"""Wall seconds between two progress messages."""
+PATIENCE = 100
+"""How slowly libFuzzer lets inputs grow (its default). A grammar knows itself what to make: a limit
+of a few bytes would keep it from anything deep or long for minutes."""
+NEVER = 1_000_000
+"""libFuzzer's -timeout=0 does not switch its time-out off; this many seconds do."""
+
+
+class Engine:
+    """A worker's state around `atheris.Fuzz`."""
+
+    takes: type[Intake] = Intake
+    """How it gets what is stored."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self._spec = spec
+        self._channel = channel
+        self._loaded = loaded
+        self._folder = pathlib.Path(spec.folder)
+        most = MAX_RECENT_BYTES // max(loaded.check.max_size_bytes, 1)
+        self._recent = collections.deque[bytes](maxlen=min(max(most, 16), 1000))
+        self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
+        self._incidence = Incidence()
+        self._counters: Counters | None = None
+        self._reported_s = 0.0
+        self._log_fd = os.dup(2)
+        self._run = self._usual()
+        self._intake = (
+            self.takes(spec, channel, loaded.check.max_size_bytes) if spec.store else None
+        )
+        self._between = self._intake is None
+        """Whether only the check runs, so that a tick may have the next execution do more."""
+        self._failed: bytes | None = None
+        """What the last failing execution had counted."""
+        self._switch = Compares(loaded.own).switch
+        self._has_coverage = False
+        self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
+        self._memory = last_input.create(self._folder, loaded.check.max_size_bytes)
+        self._execute, self._count, self._once = self._make_execute()
+        self._watch = Watch(
+            loaded.check.timeout_s,
+            self._count,
+            self._execute.__code__,
+            self._on_tick,
+            spec.known_hangs,
+            (Engine._keep.__code__, Engine._take_portion.__code__, Engine._milestone.__code__),
+        )
+
+    def _make_execute(self) -> tuple[Execute, Callable[[], int], Callable[[Run], None]]:
+        """The callback of libFuzzer, as a closure: each attribute look-up would cost every time.
+
+        Returns it with a function that tells how many executions began, and one that puts another
+        `run` in the place of the usual one for the next execution only.
+        """
+        memory = self._memory
+        header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
+        start = last_input.HEADER_BYTES
+        usual, subject, keep = self._run, self._loaded.adapter, self._keep
+        remember = self._recent.append
+        clear, write = branch_counts.clear, branch_counts.write
+        milestone, turn = self._milestone, 1
+        run = usual
+        executions = 0
+
+        def execute(data: bytes) -> None:
+            nonlocal executions, turn
+            size = len(data)
+            memory[start : start + size] = data
+            executions += 1
+            if executions == turn:
+                turn = milestone(executions)
+            header[0], header[1] = size + 1, executions
+            remember(data)
+            clear()
+            try:
+                run(data, subject)
+                if strays:
+                    raise_first()
+                write()
+            except BaseException as error:  # every escape is a finding; that is the farm's job
+                keep(error, data)
+
+        def once(other: Run) -> None:
+            nonlocal run
+
+            def back(data: bytes, subject: Any) -> object:
+                nonlocal run
+                run = usual
+                return other(data, subject)
+
+            run = back
+
+        return execute, lambda: executions, once
+
+    def _milestone(self, executions: int) -> int:
+        """Do what is due before this execution, and return the number of the next such one."""
+        if executions % STRETCH == 0:
+            self._switch()
+        if executions.bit_count() == 1 and executions > 1 and leaks.watch is not None:
+            leaks.watch.look()
+        if executions == self._runs > 1:  # libFuzzer ends the process without a warning
+            self.report()
+        following = (1 << executions.bit_length(), executions - executions % STRETCH + STRETCH)
+        return min((*following, self._runs) if self._runs > executions else following)
+
+    def _usual(self) -> Run:
+        plain, deadly = self._loaded.run, frozenset(self._spec.deadly)
+        if not deadly:
+            return plain
+
+        def passing_over(data: bytes, subject: Any) -> object:
+            known = hashlib.sha256(data).hexdigest() in deadly
+            return None if known else plain(data, subject)
+
+        return passing_over
+
+    def _keep(self, error: BaseException, data: bytes) -> None:
+        lifecycle.refuse(error, self._channel)
+        try:
+            self._keeper.keep(error, data)
+        except BaseException:  # our own bug: it must not look like one of the subject
+            self._channel.say(Broke(traceback.format_exc()))
+            os._exit(BROKE)
+        if self._counters is not None:
+            self._failed = self._counters.copy()
+            self._note_coverage(self._failed)
+            self._counters.forget()  # mutating what fails would mostly find the same failure again
+
+    def _note_coverage(self, counters: bytes) -> None:
+        """Note coverage that libFuzzer ignores: that of the first execution and of failing ones."""
+        if not self._has_coverage and counters.strip(b"\0"):
+            self._has_coverage = True
+            if self._count() >= self._runs > 0:  # the final report was sent before this execution
+                self.report()
+
+    def _sampled(self, data: bytes, subject: Any) -> object:
+        if leaks.watch is not None and not self._spec.steady:
+            leaks.watch.look()
+        try:
+            return self._run(data, subject)
+        finally:
+            if self._counters is not None:
+                self._incidence.add(self._counters.copy())
+
+    def _begin(self, data: bytes, subject: Any) -> object:
+        self._watch.start()  # not before: a tick would put its own `run` in the place of this one
+        self._channel.say_ready()
+        # libFuzzer has its own copy of the stats pipe by now (-close_fd_mask=2): give stderr back
+        # to the code under test.
+        os.dup2(self._log_fd, 2)
+        self._counters = find_counters()
+        limits.limit_memory(self._loaded.check.memory_mib)
+        if leaks.watch is not None:
+            leaks.watch.follow(self._recent, self._count, self.report)
+        for path in self._spec.inputs:
+            self._execute(pathlib.Path(path).read_bytes())
+        if self._counters is not None:
+            self._counters.forget()  # what these reach is still new when a small input does
+        self._go_on_beginning()
+        result = self._run(data, subject)
+        if self._counters is not None:
+            self._note_coverage(self._counters.copy())
+        return result
+
+    def _go_on_beginning(self) -> None:
+        if self._intake is not None and self._intake.begins():
+            self._once(self._first)
+            return
+        self._between = True
+        if self._intake is not None:
+            self._intake.backlog.say()  # libFuzzer may end the process before the first portion
+
+    def _first(self, data: bytes, subject: Any) -> object:
+        """The check's stand-in until libFuzzer begins to mutate."""
+        intake = cast(Intake, self._intake)
+        item = intake.next_first(data)
+        self._go_on_beginning()
+        if item is None:
+            return self._run(data, subject)
+        if intake.is_late(item):
+            return None
+        fails = True
+        try:
+            result = self._run(data, subject)
+            fails = False
+            return result
+        finally:
+            if self._counters is not None:
+                intake.judge(item, self._counters.copy(), fails=fails)
+
+    def _portion(self, data: bytes, subject: Any) -> object:
+        """Stored inputs, and then the one that libFuzzer gave.
+
+        The counters are cleared between them, so libFuzzer sees what its own input reached. It
+        takes that for a slow one, and mutates it less if it keeps it: one of hundreds.
+        """
+        self._between = False
+        before = self._count()
+        try:
+            self._take_portion(cast(Intake, self._intake))
+        except MemoryError:
+            pass  # the subject holds all that it may have
+        except BaseException:  # our own bug, or a full disk: the subject's failures were kept
+            self._channel.say(Broke(traceback.format_exc()))
+            os._exit(BROKE)
+        self._between = True
+        if self._counters is not None:
+            self._counters.forget()
+        if self._count() == before:
+            return self._run(data, subject)
+        return self._execute(data)  # which writes it down again, as what runs now
+
+    def _take_portion(self, intake: Intake) -> None:
+        counters = self._counters
+        for item in intake.backlog.portion():
+            if item.needed or counters is None:
+                intake.give(item)
+                continue
+            self._failed = None
+            counters.forget()
+            began_s = time.process_time()
+            self._execute(item.data)
+            took_s = time.process_time() - began_s
+            failed = self._failed
+            if intake.judge(item, failed or counters.copy(), fails=failed is not None):
+                intake.give(item, took_s)
+        intake.tidy()
+
+    def _on_tick(self) -> None:
+        if self._between:
+            due = self._intake is not None and self._intake.backlog.is_due()
+            self._once(self._portion if due else self._sampled)
+        now = time.monotonic()
+        if now - self._reported_s >= REPORT_S and not self._channel.busy:
+            self._reported_s = now
+            self.report()
+
+    def _leave(self, _number: int, _frame: object) -> None:
+        """End at once; what was measured need not be measured again."""
+        if self._intake is not None and not self._channel.busy:
+            self._intake.backlog.say()
+        os._exit(0)
+
+    def report(self) -> None:
+        """Say where this process stands."""
+        progress = Progress(
+            executions=self._count(),
+            slowest_s=self._watch.slowest_s,
+            counts=self._keeper.take_counts(),
+            known_hangs=tuple(sorted(self._watch.known_hangs)),
+            sampled=self._incidence.sampled,
+            seen=self._incidence.seen,
+            singletons=self._incidence.singletons,
+            silent=exemptions.silent(),
+            note=remarks.told(),
+            is_blind=self._is_blind(),
+            untested=remarks.untested_counts(),
+        )
+        self._channel.say(progress)
+
+    def _is_blind(self) -> bool:
+        """Return whether no failing or sampled execution had coverage; libFuzzer knows the rest."""
+        is_known = self._incidence.sampled > 0 or self._count() >= self._runs > 0
+        if self._has_coverage or self._incidence.seen or not is_known:
+            return False
+        return missing_coverage.expects_coverage(self._loaded.own)
+
+    def fuzz(self) -> None:
+        """Fuzz until SIGTERM, or until `executions` are done; does not return."""
+        import atheris
+
+        signal.signal(signal.SIGTERM, self._leave)
+        os.dup2(self._spec.stats_fd, 2)
+        self._once(self._begin)
+        atheris.Setup(self._arguments(), self._execute, **self._mutator())
+        atheris.Fuzz()
+
+    def _dictionary(self) -> pathlib.Path:
+        """The hand-written entries and the words of the subject's own code, in one file.
+
+        Words of the code are left out where mutations are to be those of plain atheris.
+        """
+        merged = self._folder / "dictionary.txt"
+        own = "" if self._spec.plain_mutations else code_words.to_dictionary(vocabulary.words())
+        merged.write_text(f"{_entries(self._spec.dictionary)}\n{own}", encoding="utf-8")
+        return merged
+
+    @property
+    def _grammar(self) -> Mutate | None:
+        """The target's own mutator, if it has one that is wanted."""
+        return None if self._spec.plain_mutations else self._loaded.mutate
+
+    def _mutator(self) -> dict[str, Any]:
+        check = self._loaded.check
+        ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
+        return {} if self._spec.plain_mutations else {"custom_mutator": mixed(self._grammar, ways)}
+
+    def _arguments(self) -> list[str]:
+        spec, check = self._spec, self._loaded.check
+        by_clock = not (spec.plain_mutations or spec.steady)
+        ours = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "usr1", "usr2")
+        arguments = [
+            "fuzzfarm",
+            f"-seed={spec.seed % 0xFFFFFFFF or 1}",
+            f"-max_len={check.max_size_bytes}",
+            f"-runs={self._runs}",
+            f"-timeout={NEVER}",
+            f"-report_slow_units={NEVER}",
+            "-rss_limit_mb=0",
+            "-close_fd_mask=2",
+            f"-reload={int(by_clock)}",
+            # An input that takes a hundred times as long as others must not get as many turns.
+            f"-entropic_scale_per_exec_time={int(by_clock)}",
+            f"-len_control={PATIENCE if self._grammar is None else 0}",
+            f"-artifact_prefix={spec.folder}/",
+            *(f"-handle_{name}=0" for name in ours),
+        ]
+        arguments.append(f"-dict={self._dictionary()}")
+        if self._intake is not None:
+            arguments += self._intake.options
+        if spec.steady:  # libFuzzer would take files in the order in which a folder has them
+            for folder in spec.seeds:
+                names = sorted(path.name for path in pathlib.Path(folder).iterdir())
+                arguments += seed_inputs(spec.folder, folder, names)
+            return [*arguments, spec.corpus]
+        return [*arguments, spec.corpus, *spec.seeds]
+
+
+def _entries(path: str) -> str:
+    return code_words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
+
+
+DRIVE = lifecycle.Drive(Engine)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,41 @@
+"""Draws steps of a machine that are not run: the minimizer tries each in place of several."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from fuzzfarm.harness.engines.choices.internals import ConjectureData, Rule, Status
+from fuzzfarm.harness.engines.choices.outline import step
+
+DRAWS: Final = 48
+"""Number of times that the arguments of each rule are drawn."""
+Executor = Callable[[Any], Callable[[ConjectureData], Status]]
+"""Function from a test that `@given` made to what runs one of its test cases."""
+
+
+def steps(rules: Sequence[Rule], executor: Executor) -> Iterator[bytes]:
+    """Stored choices of steps that all differ, the same ones every time. Rules take turns, as time
+    may run out; those that need what an earlier step made are left out."""
+    rows = [_of(number, rule, executor) for number, rule in enumerate(rules) if not rule.bundles]
+    return filter(None, itertools.chain.from_iterable(itertools.zip_longest(*rows)))
+
+
+def _of(number: int, rule: Rule, executor: Executor) -> Iterator[bytes]:
+    @given(st.tuples(*rule.arguments_strategies.values()))
+    def test(_values: object) -> None:
+        pass
+
+    execute, chance, seen = executor(test), random.Random(number), set[bytes]()
+    for _ in range(DRAWS):
+        data = ConjectureData(random=chance)
+        is_fit = execute(data) == Status.VALID
+        drawn = step(number, (*data.choices, False))  # False: another step follows
+        if is_fit and drawn not in seen:
+            seen.add(drawn)
+            yield drawn

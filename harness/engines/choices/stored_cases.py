@@ -1,0 +1,86 @@
+"""Test cases as a worker has them: those to begin with, those of the corpus, and its own."""
+
+from __future__ import annotations
+
+import errno
+import hashlib
+import pathlib
+import time
+from collections.abc import Iterator
+
+from fuzzfarm.harness.engines.choices.search import Search
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.corpus_backlog import FIRST_S, Backlog, Item
+
+
+class Shelf:
+    """Reads the store in portions; where there is none, the corpus folder at once."""
+
+    def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
+        self._corpus = pathlib.Path(spec.corpus) if spec.corpus else None
+        self._draft = pathlib.Path(spec.folder) / "draft"
+        self._deadly = frozenset(spec.deadly)
+        self._known: set[str] = set()
+        self._inputs = [*map(pathlib.Path, spec.inputs)]
+        self._folders = [*map(pathlib.Path, spec.seeds)]
+        self._backlog = Backlog(spec, channel, max_size_bytes) if spec.store else None
+        if self._corpus is not None and self._backlog is None:
+            self._folders.append(self._corpus)
+
+    def begin(self) -> Iterator[bytes]:
+        """Inputs to run once, and seeds."""
+        for path in self._inputs:
+            yield path.read_bytes()
+        for folder in self._folders:
+            for path in sorted(folder.iterdir()) if folder.is_dir() else ():
+                data = path.read_bytes() if path.is_file() else b""
+                sha256 = hashlib.sha256(data).hexdigest()
+                if path.is_file() and sha256 not in self._deadly | self._known:
+                    self._known.add(sha256)
+                    yield data
+
+    def first(self) -> Iterator[Item]:
+        """Stored test cases to begin with, for half a second; the rest comes in portions."""
+        if self._backlog is not None:
+            items = self._backlog.first()
+            end_s = time.process_time() + FIRST_S
+            while items and time.process_time() < end_s:
+                yield items.pop(0)
+            self._backlog.put_back(items)
+
+    def portion(self) -> Iterator[Item]:
+        """Stored test cases that are due to be measured now."""
+        if self._backlog is not None and self._backlog.is_due():
+            yield from self._backlog.portion()
+
+    def judge(self, item: Item, search: Search, *, added: bool) -> None:
+        """Note what came of the test case that `search` has just replayed."""
+        if self._backlog is not None and item.name:
+            passed = NEEDED if added else IDLE
+            self._backlog.judge(item, SPENT if search.explorer.failed else passed)
+
+    def say(self) -> None:
+        """Tell the supervisor what came of stored test cases since the last time."""
+        if self._backlog is not None:
+            self._backlog.say()
+
+    def store(self, data: bytes) -> None:
+        """Put a test case into the corpus."""
+        name = hashlib.sha256(data).hexdigest()
+        if name in self._known or self._corpus is None:
+            return
+        self._draft.write_bytes(data)
+        sha1 = hashlib.sha1(data, usedforsecurity=False).hexdigest()
+        try:
+            self._draft.replace(self._corpus / sha1)
+        except OSError as error:
+            # The sandbox may have mounted the two folders separately. The supervisor recognizes a
+            # half-written file by its name.
+            if error.errno != errno.EXDEV:
+                raise
+            (self._corpus / sha1).write_bytes(data)
+        self._known.add(name)
+        if self._backlog is not None:
+            self._backlog.know(name)

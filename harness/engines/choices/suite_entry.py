@@ -1,0 +1,101 @@
+"""The record of one test of a suite in a worker: its searches, and why it gets no more turns."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Final
+
+from fuzzfarm.harness.engines.choices.inner_given import InnerCalls
+from fuzzfarm.harness.engines.choices.search import Search
+from fuzzfarm.harness.protocol.messages import Test
+from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.scheduler import Account
+from fuzzfarm.targets.pytest.watcher import Ended
+
+SKIPS: Final = 100
+"""Test cases after which a test that skips, and has never passed one, counts as skipped."""
+
+
+@dataclasses.dataclass(slots=True)
+class Tested:
+    """What one test did in this process. `note` says what is wrong around its test cases."""
+
+    name: str
+    account: Account = dataclasses.field(default_factory=Account)
+    active_s: float = 0.0
+    """Wall seconds of its turns."""
+    turns: int = 0
+    searches: dict[str, Search] = dataclasses.field(default_factory=dict)
+    """The search for each call of a `@given` function, by the call's label."""
+    inner: InnerCalls | None = None
+    """Set if the test is a plain one that calls `@given` functions."""
+    note: str = ""
+    meant: bool = False
+    """The suite itself says that it does not run, as a mark does."""
+    over: bool = False
+    """Whether it has no more turns."""
+    has_died: bool = False
+    """Whether it ended an earlier process, which could not report its test cases."""
+    waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
+    """Stored test cases to run first, by label."""
+    marks: set[str] = dataclasses.field(default_factory=set)
+    """Fingerprints of what failed outside of test cases."""
+
+    @property
+    def features(self) -> int:
+        """The number of features that its searches have seen."""
+        return sum(search.explorer.pool.features for search in self.searches.values())
+
+    @property
+    def executions(self) -> int:
+        """The number of its test cases so far."""
+        return sum(search.explorer.executions for search in self.searches.values())
+
+    @property
+    def has_tested(self) -> bool:
+        """Whether any of its test cases ran to the end, or the test failed."""
+        return bool(self.marks) or any(search.explorer.valid for search in self.searches.values())
+
+    def review(self, ended: Ended, *, explored: bool) -> None:
+        """Decide after a turn whether the test gets more. `explored`: the turn ran test cases."""
+        if self.inner is not None and self.inner.is_all_expected:
+            self._leave_out("expected to fail: the test catches the failure of its @given function")
+        elif explored or (self.inner is not None and self.searches):
+            skipped = next(iter(self.searches.values())).explorer.case.skipped
+            if skipped and self.executions >= SKIPS and not self.has_tested:
+                self._leave_out(f"skipped: {skipped}")
+        elif ended.reason:
+            self.note, self.meant, self.over = ended.reason, ended.meant, True
+        elif ended.error is not None:
+            if self.turns > 1:  # the first time, it may have been an explicit example
+                self.note, self.over = "fails before its first test case", True
+        elif ended.calls is not None and ended.calls.in_thread:
+            self._leave_out("its @given function runs in another thread, which is not fuzzed")
+        elif self.inner is not None and not self.inner.labels:
+            self._leave_out("called no @given function when it was run")
+        else:
+            self.note, self.over = "Hypothesis runs no test case of it", True
+
+    def _leave_out(self, note: str) -> None:
+        self.note, self.meant, self.over = note, True, True
+
+    def message(self) -> Test:
+        """Return the test's state for the supervisor."""
+        failures = self.marks.union(*(search.marks for search in self.searches.values()))
+        notes = [
+            f"{label}: {search.warning}" if label else search.warning
+            for label, search in self.searches.items()
+            if search.warning
+        ]
+        notes += self.inner.notes() if self.inner else ()
+        if self.has_died:
+            notes.append("it ended its process")
+        return Test(
+            name=self.name,
+            executions=self.executions,
+            active_s=round(self.active_s, 3),
+            features=self.features,
+            failures=tuple(sorted(failures)),
+            note=self.note or "; ".join(notes),
+            idle=bool(self.turns and not self.executions and not failures and not self.meant),
+        )

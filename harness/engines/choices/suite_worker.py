@@ -1,0 +1,328 @@
+"""The choices engine on a suite: all Hypothesis tests that pytest collects, in turns.
+
+Turns are given as a run gives time to jobs: by fairness, with a bonus for discovery. The first ones
+are short, so that each of hundreds of tests has one soon.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import random
+import signal
+import sys
+import traceback
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.engines.choices import string_hooks
+from fuzzfarm.harness.engines.choices.cases import Case
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.inner_given import InnerCalls, SuiteCase
+from fuzzfarm.harness.engines.choices.internals import function_digest, protect_unicode_tables
+from fuzzfarm.harness.engines.choices.provider import Recorder
+from fuzzfarm.harness.engines.choices.search import Search, Surroundings, words
+from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.suite_entry import Tested
+from fuzzfarm.harness.engines.choices.worker import REPORT_S
+from fuzzfarm.harness.instrumentation import omissions
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, Over, Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.clock import now_s
+from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.failure_recorder import Keeper
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.pytest.stored import choices_of, label_of, stored, test_of
+from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.unpatched import unpatched
+
+FIRST_S: Final = 0.05
+"""Wall seconds of a test's first turn; each one lasts twice as long as the one before."""
+LONGEST_S: Final = 2.0
+MOST_DOUBLINGS: Final = 10
+GOLDEN: Final = 0.618
+DEATHS: Final = 5
+"""A test that ended so many processes has no more turns."""
+
+
+class SuiteEngine:
+    """A worker's state around the searches of all tests."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        if loaded.suite is None:
+            raise ValueError(f"{spec.job} is no check of this engine")
+        self._spec, self._channel, self._loaded = spec, channel, loaded
+        self._suite: TestSuite = loaded.suite
+        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        self._rng = random.Random(spec.seed)
+        folder = pathlib.Path(spec.folder)
+        deaths = _deaths(folder)
+        self._keeper = Keeper(channel, folder, loaded.own)
+        feedback = Feedback(loaded.own)
+        feedback.install()
+        memory = last_input.create(folder, loaded.check.max_size_bytes)
+        self._around = Surroundings(
+            channel, self._keeper, feedback, memory, words(), steady=spec.steady
+        )
+        self._now_s = self._around.clock(now_s)
+        self._tests = [Tested(name) for name in self._suite.tests]
+        for test in self._tests:
+            if self._suite.is_plain(test.name):
+                test.inner = InnerCalls(self._suite, test.name, self._keeper.mark_of)
+        self._by_name = {test.name: test for test in self._tests}
+        for name, count in deaths.items():
+            if name in self._by_name:
+                self._by_name[name].has_died = True
+            if count >= DEATHS and name in self._by_name:
+                self._by_name[name].note = f"has no more turns: it ended {count} processes"
+                self._by_name[name].over = True
+        first = _share(spec.job, len(self._tests))
+        if deaths:  # the tests behind the last one that ended a process come first
+            first = 1 + self._suite.tests.index(next(reversed(deaths)))
+        self._tests = self._tests[first:] + self._tests[:first]
+        self._reported_s = 0.0
+        self._current: Search | None = None
+        self._watch = Watch(
+            loaded.check.timeout_s,
+            lambda: self._around.executions,
+            Case.execute.__code__,
+            self._on_tick,
+            spec.known_hangs,
+            outside=protect_unicode_tables(),
+        )
+
+    def _on_tick(self) -> None:
+        if self._current is not None:
+            self._current.explorer.sample = True
+        now = now_s()
+        if now - self._reported_s >= REPORT_S and not self._channel.busy:
+            self._reported_s = now
+            self.report()
+
+    @unpatched  # a timer calls it in the middle of a test case
+    def report(self) -> None:
+        """Say where this process stands."""
+        rarities = [it.explorer.rarity for test in self._tests for it in test.searches.values()]
+        progress = Progress(
+            executions=self._around.executions,
+            slowest_s=self._watch.slowest_s,
+            counts=self._keeper.take_counts(),
+            known_hangs=tuple(sorted(self._watch.known_hangs)),
+            sampled=sum(rarity.sampled for rarity in rarities),
+            seen=sum(rarity.seen for rarity in rarities),
+            singletons=sum(rarity.singletons for rarity in rarities),
+        )
+        self._channel.say(progress)
+
+    def fuzz(self) -> None:
+        """Give turns until SIGTERM, until `executions` are done, or no test can have one.
+
+        Does not return.
+        """
+        signal.signal(signal.SIGTERM, self._stop)
+        self._watch.start()
+        limits.limit_memory(self._loaded.check.memory_mib)
+        self._channel.say_ready()
+        for reason, names in self._suite.left_out.items():
+            omissions.report("test", names, reason)
+        for data in self._shelf.begin():
+            self._sort(Item("", data, needed=True))
+        for item in self._shelf.first():
+            self._sort(item)
+        for test in self._tests:
+            self._tell(test)
+        self._say("INITED")
+        last, chosen = None, self._next(None)
+        while chosen is not None and not self._around.stopping and not self._enough():
+            after = self._next(chosen)
+            self._turn(chosen, after)
+            for item in self._shelf.portion():
+                self._sort(item)
+            last, chosen = chosen, self._next(None) if after is None or after.over else after
+        ended = self._suite.close()
+        if last is not None:
+            self._tell(self._keep(last, ended))
+        if last is not None and not any(test.has_tested for test in self._tests):
+            self._channel.say(last.message()._replace(idle=True))  # the run must not pass
+        if chosen is None:
+            self._channel.say(Over())
+        self._shelf.say()
+        self.report()
+        os._exit(0)
+
+    @unpatched
+    def _stop(self, _number: int, _frame: object) -> None:
+        """Let the turn end, so that fixtures are torn down; the second time at once."""
+        if self._around.stopping:
+            os._exit(0)
+        self._around.stopping = True
+
+    def _enough(self) -> bool:
+        return 0 <= self._spec.executions <= self._around.executions
+
+    def _next(self, now: Tested | None) -> Tested | None:
+        """Test whose turn is next, behind that of `now`; None: none is left."""
+        waiting = [
+            index
+            for index, test in enumerate(self._tests)
+            if not test.over and (test is not now or len(self._tests) == 1)
+        ]
+        index = pick([test.account for test in self._tests], waiting)
+        return now if index is None else self._tests[index]
+
+    def _turn(self, test: Tested, after: Tested | None) -> None:
+        limit_s = min(FIRST_S * 2 ** min(test.turns, MOST_DOUBLINGS), LONGEST_S)
+        features, began_s, real_s = test.features, self._now_s(), now_s()
+
+        explored = False
+
+        def explore(label: str, case: SuiteCase) -> None:
+            nonlocal explored
+            explored = True
+            try:
+                self._explore(test, label, case, limit_s)
+            except BaseException:  # our own bug: pytest would make it one of the test
+                self._channel.say(Broke(traceback.format_exc()))
+                os._exit(lifecycle.BROKE)
+
+        def body(call: Call) -> None:
+            explore(call.label, SuiteCase(call.state, self._suite.patches))
+
+        if self._around.memory is not None:  # its fixtures may end the process
+            Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
+        following = after.name if after else None
+        if test.inner is None:
+            ended = self._suite.turn(test.name, body, following, lambda _: test.turns == 0)
+        else:
+            ended = test.inner.turn(explore, following)
+        test.turns += 1
+        test.active_s += now_s() - real_s
+        pull = pulls([other.account for other in self._tests])[self._tests.index(test)]
+        ran_s = max(self._now_s() - began_s, 1e-3)
+        test.account = charge(test.account, ran_s, test.features - features, pull)
+        self._take(test, ended, explored)
+        self._tell(test)
+        self._say("NEW")
+
+    def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
+        """What happened outside of test cases; a test that runs none has no more turns."""
+        self._keep(test, ended)
+        test.review(ended, explored=explored)
+
+    def _keep(self, test: Tested, ended: Ended) -> Tested:
+        """A failure around test cases, with the last one of them: it may be what led there.
+
+        Returns the test that it counts for.
+        """
+        if ended.error is None or self._keeper.is_blocked(ended.error):
+            return test
+        test = self._by_name.get(ended.test, test)
+        last = last_input.read(pathlib.Path(self._spec.folder)) or b""
+        is_of_case = test_of(last) == test.name and not (test.inner and ended.in_call)
+        data = last if is_of_case else stored(test.name, b"")
+        self._keeper.keep(ended.error, data)
+        test.marks.add(self._keeper.mark_of(ended.error))
+        return test
+
+    def _explore(self, test: Tested, label: str, case: SuiteCase, limit_s: float) -> None:
+        """Run the test cases of one call. All calls of a test share the `limit_s` of its turn."""
+        if label not in test.searches:
+            name = stored(test.name, b"", label)
+            save = _saving(case.state)
+            test.searches[label] = Search(
+                case, self._around, self._rng, name, lambda choices: name + choices, save
+            )
+        search = self._current = test.searches[label]
+        search.explorer.case = case
+        until_s = self._now_s() + limit_s / len(test.searches)
+        half_s = (self._now_s() + until_s) / 2  # for its corpus, which may be large
+        if self._around.steady:
+            half_s = float("inf")  # all of it belongs to what is run
+
+        def goes_on(end_s: float) -> bool:
+            return self._now_s() < end_s and not self._around.stopping and case.held is None
+
+        if case.first is not None:
+            search.replay(case.first)
+        waiting, before = test.waiting.get(label, []), search.explorer.executions
+        while waiting and goes_on(half_s):
+            item = waiting.pop()
+            choices = choices_of(item.data)
+            if choices is not None:
+                self._shelf.judge(item, search, added=search.replay(choices))
+        # A call that was set up tries something, however short the time is.
+        while search.explorer.executions == before or goes_on(until_s):
+            kept = search.step()
+            if kept is not None:
+                self._shelf.store(kept)
+            search.shrink(test.account.ran_s, self._now_s)
+
+    def _sort(self, item: Item) -> None:
+        """Keep a stored test case for the next turns of its test."""
+        test = self._by_name.get(test_of(item.data) or "")
+        if test is not None:
+            test.waiting.setdefault(label_of(item.data), []).append(item)
+
+    def _tell(self, test: Tested) -> None:
+        self._channel.say(test.message())
+
+    def _say(self, what: str) -> None:
+        pools = [it.explorer.pool for test in self._tests for it in test.searches.values()]
+        line = (
+            f"#{self._around.executions}\t{what} cov: {sum(pool.branches for pool in pools)} "
+            f"ft: {sum(pool.features for pool in pools)} corp: {sum(map(len, pools))}\n"
+        )
+        os.write(self._spec.stats_fd, line.encode())
+
+
+def _share(job: str, count: int) -> int:
+    """Where of `count` tests a worker begins, so that the workers of a job are far apart."""
+    lane = int(job.rpartition("#")[2]) if job.rpartition("#")[2].isdecimal() else 1
+    return int(count * ((lane - 1) * GOLDEN % 1))
+
+
+def _saving(state: Any) -> Callable[[bytes], None]:
+    """Puts a failing test case where `pytest` finds it again: into the test's own database."""
+    key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
+    key = function_digest(state.test) if key is None else key
+    database = state.settings.database
+
+    def save(choices: bytes) -> None:
+        if database is not None:
+            database.save(key, choices)
+
+    return save
+
+
+def _deaths(folder: pathlib.Path) -> dict[str, int]:
+    """How many processes each test ended, as far as this worker's forks know, the last one last."""
+    path = folder / "deaths.json"
+    found: dict[str, int] = {}
+    if path.is_file():
+        found.update(json.loads(path.read_text(encoding="utf-8")))
+    last = last_input.read(folder)
+    name = None if last is None else test_of(last)
+    if name is not None:
+        found[name] = found.pop(name, 0) + 1
+        path.write_text(json.dumps(found), encoding="utf-8")
+    return found
+
+
+DRIVE = lifecycle.Drive(SuiteEngine, string_hooks.rewritten)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

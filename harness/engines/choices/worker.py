@@ -1,0 +1,165 @@
+"""The choices engine: explores one `Property` or `Machine` check until told to stop, or a `Fuzz`
+check that offers a strategy.
+
+It says where it stands in libFuzzer's own words, so that a run reads one kind of line.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import random
+import signal
+import sys
+import time
+from typing import Final
+
+from hypothesis.database import choices_from_bytes
+
+from fuzzfarm.harness.engines.choices import string_hooks
+from fuzzfarm.harness.engines.choices.bytes_case import Drawn
+from fuzzfarm.harness.engines.choices.cases import Case
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.search import MANY, Search, Surroundings, words
+from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.instrumentation import missing_coverage
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.failure_recorder import Keeper
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets import exemptions, remarks
+
+REPORT_S: Final = 0.5
+"""Wall seconds between two progress messages."""
+REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
+
+
+class Engine:
+    """A worker's state around a `Search`."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self._spec = spec
+        self._channel = channel
+        self._loaded = loaded
+        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        folder = pathlib.Path(spec.folder)
+        self._keeper = Keeper(channel, folder, loaded.own)
+        self._reported_s = 0.0
+        feedback = Feedback(loaded.own)
+        feedback.install()
+        memory = last_input.create(folder, loaded.check.max_size_bytes)
+        around = Surroundings(channel, self._keeper, feedback, memory, words(), steady=spec.steady)
+        around.hunts = spec.executions < 0
+        self._used_s = around.clock(time.process_time)
+        rng = random.Random(spec.seed)
+        self._drawn: Drawn | None = None
+        if isinstance(loaded.case, Case):
+            self._search = Search(loaded.case, around, rng)
+        elif loaded.inputs.strategy is not None:
+            around.memory = None
+            drawn = self._drawn = Drawn(loaded, memory)
+            self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
+        else:
+            raise ValueError(f"{spec.job} is no check of this engine")
+        self._search.explorer.case.own_process()
+        self._watch = Watch(
+            loaded.check.timeout_s,
+            lambda: self._search.explorer.executions,
+            Case.execute.__code__,
+            self._on_tick,
+            spec.known_hangs,
+        )
+
+    def _on_tick(self) -> None:
+        self._search.explorer.sample = True
+        now = time.monotonic()
+        if now - self._reported_s >= REPORT_S and not self._channel.busy:
+            self._reported_s = now
+            self.report()
+
+    def report(self) -> None:
+        """Say where this process stands."""
+        explorer = self._search.explorer
+        is_blind = explorer.executions > 1 and not explorer.pool.has_seen_a_branch()
+        is_rejected = explorer.executions >= MANY and not explorer.valid
+        rejected = {REJECTED: explorer.executions} if is_rejected else {}
+        progress = Progress(
+            executions=explorer.executions,
+            slowest_s=self._watch.slowest_s,
+            counts=self._keeper.take_counts(),
+            known_hangs=tuple(sorted(self._watch.known_hangs)),
+            sampled=explorer.rarity.sampled,
+            seen=explorer.rarity.seen,
+            singletons=explorer.rarity.singletons,
+            silent=exemptions.silent(),
+            note="; ".join(filter(None, (self._search.warning, remarks.told()))),
+            is_blind=is_blind and missing_coverage.expects_coverage(self._loaded.own),
+            untested=remarks.untested_counts() | rejected,
+        )
+        self._channel.say(progress)
+
+    def fuzz(self) -> None:
+        """Explore until SIGTERM, or until `executions` are done; does not return."""
+        spec, search, shelf = self._spec, self._search, self._shelf
+        self._watch.start()
+        signal.signal(signal.SIGTERM, self._leave)
+        limits.limit_memory(self._loaded.check.memory_mib)
+        self._channel.say_ready()
+        for data in shelf.begin():
+            self._replay(data)
+        for item in shelf.first():
+            self._take(item)
+        self._say("INITED")
+        while spec.executions < 0 or search.explorer.executions < spec.executions:
+            kept = search.step()
+            if kept is not None:
+                shelf.store(kept)
+                self._say("NEW")
+            search.shrink(self._used_s(), self._used_s)
+            for item in shelf.portion():
+                self._take(item)
+        self.report()
+        os._exit(0)
+
+    def _leave(self, _number: int, _frame: object) -> None:
+        """End at once; what was measured need not be measured again."""
+        if not self._channel.busy:
+            self._shelf.say()
+        os._exit(0)
+
+    def _take(self, item: Item) -> None:
+        added = self._replay(item.data)
+        if added is not None:
+            self._shelf.judge(item, self._search, added=added)
+
+    def _replay(self, data: bytes) -> bool | None:
+        """Whether a stored test case is worth mutating; None when it is none."""
+        drawn = self._drawn
+        choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
+        return None if choices is None else self._search.replay(choices)
+
+    def _say(self, what: str) -> None:
+        explorer = self._search.explorer
+        pool = explorer.pool
+        line = (
+            f"#{explorer.executions}\t{what} cov: {pool.branches} ft: {pool.features} "
+            f"corp: {len(pool)}\n"
+        )
+        os.write(self._spec.stats_fd, line.encode())
+
+
+DRIVE = lifecycle.Drive(Engine, string_hooks.rewritten)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

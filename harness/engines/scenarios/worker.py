@@ -1,0 +1,73 @@
+"""The engine of suites: runs each scenario of a `Suite` check once, and says what came of it."""
+
+from __future__ import annotations
+
+import sys
+import time
+
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Test
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.executions import Executions
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets import busy, remarks
+from fuzzfarm.targets.kinds import Suite
+from fuzzfarm.targets.registry import load
+
+
+class Engine:
+    """A worker's state: the scenarios that are left."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        if not isinstance(loaded.check, Suite):
+            raise ValueError(f"{spec.job} is no check of this engine")
+        self._scale = spec.scale
+        self._channel = channel
+        told = loaded.check.scenarios
+        found = load(told, spec.job)(loaded.adapter) if isinstance(told, str) else told
+        self._scenarios: tuple[str, ...] = found
+        self._executions = Executions(spec, channel, loaded)
+
+    def fuzz(self) -> None:
+        """Run all scenarios; does not return."""
+        # Before the worker reports that it is ready, or the first progress line would lack it.
+        self._announce(0)
+        self._executions.begin()
+        for index, name in enumerate(self._scenarios):
+            self._announce(index)
+            self._run(name)
+        self._executions.end()
+
+    def _announce(self, index: int) -> None:
+        """Report which scenario runs next, if there is one with this index."""
+        if index < len(self._scenarios):
+            position = f"{index + 1} of {len(self._scenarios)}"
+            self._executions.scenario = f"{self._scenarios[index]} ({position})"
+            self._executions.report()
+
+    def _run(self, name: str) -> None:
+        """Run one scenario, and say how it went."""
+        began_s = time.monotonic()
+        idle = False
+        try:
+            told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+        except busy.MachineBusyError as error:
+            remarks.untested(busy.REASON)
+            told, failure, idle = error, "", True
+        active_s = round(time.monotonic() - began_s, 3)
+        failures = (failure,) if failure else ()
+        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(told or ""), idle))
+        self._executions.report()
+
+
+DRIVE = lifecycle.Drive(Engine)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,190 @@
+"""Targets that a change touches, and why."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import shlex
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness import gate
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.gate.changes import Changes
+from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
+from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
+from fuzzfarm.targets.kinds import Tests, inputs_of, spelled
+from fuzzfarm.targets.registry import Found
+from fuzzfarm.targets.selection import Selected
+
+_HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
+_WORKERS: Final = ("fuzzfarm.harness.children", "fuzzfarm.harness.engines.choices")
+"""Packages of what runs beside every target."""
+_SHOWN: Final = 1
+"""Files that a reason names; the rest is counted."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Choice:
+    """Whether a target runs, and why, in words."""
+
+    name: str
+    runs: bool
+    why: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Changed:
+    """The changed files by what may read them; `for_all` is why everything runs, if it does."""
+
+    root: pathlib.Path
+    code: tuple[pathlib.Path, ...] = ()
+    data: tuple[pathlib.Path, ...] = ()
+    owned: Mapping[str, tuple[pathlib.Path, ...]] = dataclasses.field(default_factory=dict)
+    """Name of a target → seeds, dictionaries, regressions and rulings of its own."""
+    count: int = 0
+    for_all: str = ""
+
+
+def name_of(selected: Selected) -> str:
+    """Name of a target in a line about it: its own, or the tests that it consists of."""
+    if isinstance(selected.check, Tests):
+        return spelled(selected.subject_name).argument
+    return selected.found.name
+
+
+def choose(
+    selected: Sequence[Selected], known: Collection[Found], changes: Changes
+) -> list[Choice]:
+    """A choice for each target of these checks; `known` are all targets that own data."""
+    changed = sorted_out(changes, known)
+    groups: dict[str, list[Selected]] = {}
+    for one in selected:
+        groups.setdefault(name_of(one), []).append(one)
+    if changed.for_all:
+        return [Choice(name, runs=True, why=changed.for_all) for name in groups]
+    places = dict.fromkeys(place for one in selected for place in one.found.sys_path)
+    project = Project(changes.root, tuple(places))
+    return [_choice(name, group, changed, project) for name, group in groups.items()]
+
+
+def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
+    """The changed files by kind."""
+    if changes.unknown:
+        return Changed(changes.root, for_all="nothing tells what changed")
+    code: list[pathlib.Path] = []
+    data: list[pathlib.Path] = []
+    owned: dict[str, tuple[pathlib.Path, ...]] = {}
+    for_all: list[str] = []
+    for file in changes.files:
+        path, real = file.relative_to(changes.root), file.parent.resolve() / file.name
+        kind = kind_of(path)
+        owners = [found.name for found in known if _owns(found, real, kind)]
+        owned.update({name: (*owned.get(name, ()), path) for name in owners})
+        if owners or kind is Kind.NOTHING:
+            continue
+        if _is_harness(real):
+            for_all.append(f"{_shown(path)} changed, which is part of the farm itself")
+        elif kind is Kind.ALL:
+            for_all.append(f"{_shown(path)} changed, on which everything may depend")
+        elif kind is Kind.CODE:
+            code.append(path)
+        elif kind is Kind.DATA and not any(_packages(changes.root, path)):
+            for_all.append(f"{_shown(path)} changed, and nothing tells who reads it")
+        else:
+            data.append(path)
+    count, why = len(changes.files), for_all[0] if for_all else ""
+    return Changed(changes.root, tuple(code), tuple(data), owned, count, why)
+
+
+def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
+    """Whether a file belongs to a target: its seeds, dictionaries, regressions and rulings, and
+    whatever else lies beside its code and is none."""
+    if any(file.is_relative_to(place.resolve()) for place in (found.corpus, rulings.place(found))):
+        return True
+    return kind in (Kind.DATA, Kind.TEXT) and file.is_relative_to(found.folder)
+
+
+def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Project) -> Choice:
+    if not changed.count:
+        return Choice(name, runs=False, why="nothing changed")
+    own = changed.owned.get(group[0].found.name, ())
+    if own:
+        return Choice(name, runs=True, why=f"{_listed(own)} changed, which is its own data")
+    if changed.code or changed.data:
+        modules = {*_modules(group), *(name for top in _WORKERS for name in project.below(top))}
+        reach = project.reach(modules, _tests(group, project))
+        touching = [file for file in changed.code if _is_imported(file, changed.root, reach)]
+        touching += [
+            file
+            for file in changed.data
+            if any(folder in reach.packages for folder in _packages(changed.root, file))
+        ]
+        if touching:
+            return Choice(name, runs=True, why=f"it uses {_listed(touching)}, which changed")
+        if reach.hidden and changed.code:
+            why = f"{reach.hidden} may import anything, and {_listed(changed.code)} changed"
+            return Choice(name, runs=True, why=why)
+    files = "the changed file" if changed.count == 1 else f"any of {changed.count} changed files"
+    return Choice(name, runs=False, why=f"it does not use {files}")
+
+
+def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: Reach) -> bool:
+    """Whether a file of code is in reach, or may have been before it went."""
+    path = root / file
+    if path.exists():
+        return path.resolve() in reach.files
+    return any(name in reach.names for name in names_of(file))
+
+
+def _packages(root: pathlib.Path, file: pathlib.Path) -> Iterator[pathlib.Path]:
+    """The packages that a file lies in, the innermost first: code of any of them may read it."""
+    for folder in file.parents[:-1]:
+        if (root / folder / "__init__.py").is_file():
+            yield (root / folder).resolve()
+
+
+def _is_harness(file: pathlib.Path) -> bool:
+    """Whether a file of the farm runs with every target; its tests do not."""
+    return file.is_relative_to(_HARNESS) and "tests" not in file.relative_to(_HARNESS).parts
+
+
+def _modules(group: Sequence[Selected]) -> set[str]:
+    """Modules that the checks and subjects of a target name."""
+    found = {one.found.module for one in group}
+    for one in group:
+        found.update(one.subject.instrument)
+        argument = spelled(one.subject_name).argument
+        parts: tuple[Any, ...] = (one.check, one.subject, inputs_of(one.check, one.subject))
+        texts = [getattr(part, field.name) for part in parts for field in dataclasses.fields(part)]
+        for text in (argument, *texts):
+            module, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")
+            if colon and all(word.isidentifier() for word in module.split(".")):
+                found.add(module)
+    return found
+
+
+def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
+    """Files of a suite that pytest may collect."""
+    found: list[pathlib.Path] = []
+    for one in group:
+        if not isinstance(one.check, Tests):
+            continue
+        for word in shlex.split(spelled(one.subject_name).argument):
+            path = pathlib.Path(word.partition("::")[0])
+            if path.is_dir():
+                found += (file for file in path.rglob("*.py") if project.is_own(file.resolve()))
+            elif path.is_file():
+                found.append(path)
+    return found
+
+
+def _listed(files: Sequence[pathlib.Path]) -> str:
+    more = len(files) - _SHOWN
+    return ", ".join(map(_shown, files[:_SHOWN])) + (f" and {more} more" if more > 0 else "")
+
+
+def _shown(file: pathlib.Path) -> str:
+    """A path in one line, whatever is in it."""
+    name = str(file)
+    return name if name.isprintable() else repr(name)

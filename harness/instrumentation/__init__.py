@@ -1,0 +1,1 @@
+"""Coverage instrumentation: bytecode patching, counters, comparison hooks and the code cache."""

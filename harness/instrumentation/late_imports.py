@@ -1,0 +1,52 @@
+"""Lets a module that is imported during an execution count as if it had been imported at once.
+
+Its words join the vocabulary. The branches that its top level takes are not credited to the input
+that happened to import it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable
+from typing import Any, TypeVar, cast
+
+from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.targets.unpatched import unpatched
+
+Function = TypeVar("Function", bound=Callable[..., None])
+_learn: Callable[[], None] | None = None
+_depth = 0
+
+
+def begin(learn: Callable[[], None]) -> None:
+    """Treat all further imports as late ones, and call `learn` after each."""
+    global _learn  # noqa: PLW0603 - imports belong to the process
+    _learn = unpatched(learn)
+
+
+def have_begun() -> bool:
+    """Return whether the subject is loaded, so that any import is a late one."""
+    return _learn is not None
+
+
+def observed(execute: Function) -> Function:
+    """Return the function to call in place of one that runs the top level of a module."""
+    learn = _learn
+    if learn is None:
+        return execute
+
+    def execute_late(*arguments: Any) -> None:
+        global _depth  # noqa: PLW0603 - see `begin`
+        before = branch_counts.save()
+        _depth += 1
+        try:
+            execute(*arguments)
+        finally:
+            _depth -= 1
+        # A failing import is not undone: its branches are those of a failing execution.
+        if not _depth:
+            with contextlib.suppress(RecursionError, MemoryError):  # the import itself succeeded
+                learn()
+        branch_counts.restore(before)
+
+    return cast(Function, execute_late)

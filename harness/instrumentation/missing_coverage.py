@@ -1,0 +1,25 @@
+"""Decides whether a worker that has seen no coverage should have seen some."""
+
+from __future__ import annotations
+
+import importlib.machinery
+import sys
+
+from fuzzfarm.harness.instrumentation import omissions
+
+_NATIVE = tuple(importlib.machinery.EXTENSION_SUFFIXES)
+
+
+def expects_coverage(instrument: tuple[str, ...]) -> bool:
+    """Return whether the subject with these module prefixes has to show branches.
+
+    It does not if it names no module, or if its code is compiled or was left uninstrumented.
+    """
+    prefixes = tuple(f"{name}." for name in instrument)
+    modules = [it for name, it in list(sys.modules.items()) if f"{name}.".startswith(prefixes)]
+    if not modules:
+        return bool(instrument)
+    files = [vars(module).get("__file__") for module in modules if hasattr(module, "__dict__")]
+    is_native = any(isinstance(file, str) and file.endswith(_NATIVE) for file in files)
+    is_built_in = any(name in sys.builtin_module_names for name in instrument)
+    return not (is_native or is_built_in or omissions.concern_code())

@@ -1,0 +1,39 @@
+"""Reports what a worker does not run or does not instrument, so that the summary can name it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, Literal
+
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import LeftOut
+
+Kind = Literal["test", "package", "module", "function"]
+_channel: Channel | None = None
+_reported: Final[list[LeftOut]] = []
+
+
+def connect(channel: Channel) -> None:
+    """Send all omissions to this job, including those of the process that it was forked from."""
+    global _channel  # noqa: PLW0603 - a process works for one job at a time
+    _channel = channel
+    for message in _reported:
+        channel.say(message)
+
+
+def concern_code() -> bool:
+    """Return whether any code of this process was reported as not instrumented."""
+    return any(message.what != "test" for message in _reported)
+
+
+def report(kind: Kind, names: Iterable[str], reason: str) -> None:
+    """Report that tests are not run, or that code is not instrumented.
+
+    The summary has one line for each reason, such as "2 tests were left out (a, b): REASON". The
+    reason should therefore not contain the names, and should end with the fix if there is one.
+    """
+    message = LeftOut(kind, tuple(names), reason)
+    if message.names and message not in _reported:
+        _reported.append(message)
+        if _channel is not None:
+            _channel.say(message)

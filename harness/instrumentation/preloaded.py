@@ -1,0 +1,122 @@
+"""Instruments modules of the subject that were imported before the farm could intercept that.
+
+Their functions get other code in place. A second import would make second classes, and whoever
+had imported the module before would keep calling the first.
+"""
+
+from __future__ import annotations
+
+import sys
+import types
+from collections.abc import Callable, Iterator
+from typing import Any, Final
+
+from fuzzfarm.harness.instrumentation import (
+    code_versions,
+    code_words,
+    exclusions,
+    import_hook,
+    omissions,
+    patch_cache,
+)
+from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
+from fuzzfarm.harness.instrumentation.variants import sources
+
+CHANGED: Final = (
+    "a plugin or an import hook loaded such code before the farm did, and changed it; "
+    "disable that, for example with pytest's `-p no:NAME`"
+)
+MACHINERY: Final = "the farm itself needs such code to instrument and to observe the subject"
+_MACHINERY: Final = Finder(("__main__", "atheris", "fuzzfarm.harness", "importlib", "signal"))
+Handler = Callable[[int, types.FrameType | None], None]
+
+_shared: Final[list[tuple[Any, types.CodeType]]] = []
+"""Instrumented functions of the standard library, each with its plain code."""
+_seen: Final[set[str]] = set()
+
+
+def instrument_all() -> None:
+    """Instrument the subject's modules that no finder has, and report those that stay plain."""
+    missed = [(finder, *one) for finder in import_hook.finders() for one in _missed(finder)]
+    if not missed:
+        return
+    functions: dict[int, list[Any]] = {id(namespace): [] for *_, namespace in missed}
+    for function in code_versions.all_functions():
+        if id(function.__globals__) in functions:
+            functions[id(function.__globals__)].append(function)
+    for finder, name, path, namespace in missed:
+        _instrument(finder, name, path, functions[id(namespace)])
+
+
+def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
+    """Yield the name, path and namespace of each such module that has a source file."""
+    is_project = isinstance(finder, ProjectFinder)
+    for name, namespace in code_words.namespaces():
+        if name in sources or name in _seen or not (is_project or finder.covers(name)):
+            continue
+        path = code_words.file_of(namespace)
+        if not (finder.wants(name, path) if path else name in sys.builtin_module_names):
+            continue
+        is_alias = namespace.get("__name__") != name
+        is_waiting = type(namespace.get("__loader__")) is import_hook.Loader  # as with LazyLoader
+        if is_alias or is_waiting:
+            continue
+        if is_project and (not path or _MACHINERY.covers(name) or import_hook.is_test(name, path)):
+            continue
+        _seen.add(name)
+        if _MACHINERY.covers(name):
+            omissions.report("module", [name], MACHINERY)
+        elif path.endswith(".py"):
+            yield name, path, namespace
+        else:
+            import_hook.report_without_source(name, path)
+
+
+def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> None:
+    source = import_hook.source_of(name, path, finder.rewrite)
+    try:
+        plain = source.plain()
+    except (OSError, SyntaxError, ValueError):  # it is in an archive, or not written in Python
+        import_hook.report_without_source(name, path)
+        return
+    # Code objects are equal if their content is, so code that anybody has changed stays as it is.
+    patched = dict(exclusions.pairs(plain, source.instrument(finder.hooks)))
+    places = {(code.co_qualname, code.co_firstlineno) for code in patched}
+    changed = []
+    for function in functions:
+        own = function.__code__
+        try:
+            code = patched.get(own)
+        except TypeError:  # an import hook has added constants that have no hash
+            code = None
+        if code is None:
+            if own.co_filename == path and (own.co_qualname, own.co_firstlineno) in places:
+                changed.append(f"{name}.{own.co_qualname}")
+            continue
+        # A frozen module has no file name, and a replay must show the same frames.
+        is_frozen = own.co_filename != path
+        function.__code__ = patch_cache.renamed(code, own.co_filename) if is_frozen else code
+        if name.partition(".")[0] in sys.stdlib_module_names:
+            _shared.append((function, own))
+    omissions.report("function", sorted(set(changed)), CHANGED)
+
+
+def unobserved(handler: Handler) -> Handler:
+    """Return a signal handler whose use of the standard library leaves no coverage.
+
+    Handlers run in the middle of an execution, at moments that depend on a clock.
+    """
+    if not _shared:
+        return handler
+
+    def handle(number: int, frame: types.FrameType | None) -> None:
+        current = [function.__code__ for function, _ in _shared]
+        for function, plain in _shared:
+            function.__code__ = plain
+        try:
+            handler(number, frame)
+        finally:
+            for (function, _), code in zip(_shared, current, strict=True):
+                function.__code__ = code
+
+    return handle

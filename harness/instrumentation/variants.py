@@ -1,0 +1,96 @@
+"""Makes the instrumented code of a module, and remembers it so that it can be exchanged later."""
+
+from __future__ import annotations
+
+import types
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.instrumentation import exclusions, jit, omissions, patch_cache, sys_monitoring
+from fuzzfarm.harness.instrumentation.patch_cache import Hooks
+from fuzzfarm.targets.unpatched import unpatched
+
+UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
+_PATCHED: Final = "__ATHERIS_INSTRUMENTED__"
+"""The constant by which atheris recognizes code that it must leave alone."""
+Compile = Callable[[], types.CodeType]
+
+
+class Source:
+    """A module of the subject, with the functions that compile it.
+
+    `plain` compiles it as Python would, and `rewritten` as the engine wants it. `makers` are the
+    files whose code decides what `rewritten` returns.
+    """
+
+    def __init__(
+        self, name: str, path: str, plain: Compile, rewritten: Compile, makers: tuple[str, ...]
+    ) -> None:
+        self.name = name
+        self.path = path
+        self.plain = plain
+        self._rewritten = rewritten
+        self._makers = makers
+        self._hooks = patch_cache.CALLS
+        self.codes: list[types.CodeType] = []
+        """The instrumented versions so far; the first is the one that was imported."""
+
+    @unpatched
+    def instrument(self, hooks: Hooks) -> types.CodeType:
+        """Return the code to import, and register this module as the subject's."""
+        self._hooks = hooks
+        if exclusions.covers(self.name):
+            code = self.plain()
+            exclusions.list_module(self.name, code)
+        else:
+            code = self._version(hooks)
+        sources[self.name] = self
+        return code
+
+    def quiet(self) -> types.CodeType:
+        """Return a version with the same branches that does not report its comparisons."""
+        return self._version(self._hooks._replace(compares=False))
+
+    def _version(self, hooks: Hooks) -> types.CodeType:
+        compiled = jit.compiled_functions(self.path, self.plain)
+        self._report(compiled, jit.REASON)
+        try:
+            code = self._patched(hooks)
+        except Exception:  # atheris fails in many ways on code that Python accepts
+            code = self._partly_patched(hooks)
+        if excluded := compiled | exclusions.functions_in(self.name):
+            code = exclusions.restored(code, self.plain(), excluded)
+        self.codes.append(code)
+        return code
+
+    def _patched(self, hooks: Hooks) -> types.CodeType:
+        if not sys_monitoring.has_atheris():
+            return sys_monitoring.watched(self._rewritten())
+        return patch_cache.code_of(self.path, self._rewritten, self._makers, hooks)
+
+    def _partly_patched(self, hooks: Hooks) -> types.CodeType:
+        """Return the code without the rewriting, and with as much instrumentation as possible."""
+        plain = self.plain()  # a mistake in the source is raised here, as it is in plain Python
+        if not sys_monitoring.has_atheris():
+            return sys_monitoring.watched(plain)
+        functions = exclusions.functions_of(plain)
+        failing = {one.co_qualname for one in functions if not patch_cache.can_patch(one, hooks)}
+
+        def hide(code: types.CodeType) -> types.CodeType | None:
+            is_failing = code.co_qualname in failing
+            return code.replace(co_consts=(*code.co_consts, _PATCHED)) if is_failing else None
+
+        try:
+            code = patch_cache.uncached(exclusions.replaced(plain, hide), hooks)
+        except Exception:  # the same, for the code outside of functions
+            omissions.report("module", [self.name], UNPATCHABLE)
+            return plain
+        self._report(failing, UNPATCHABLE)
+        return exclusions.restored(code, plain, failing)
+
+    def _report(self, functions: set[str], reason: str) -> None:
+        omissions.report("function", [f"{self.name}.{name}" for name in sorted(functions)], reason)
+
+
+sources: Final[dict[str, Source]] = {}
+"""The subject's modules that this process has loaded, by name."""

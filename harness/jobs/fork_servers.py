@@ -1,0 +1,193 @@
+"""Processes that import a subject once for all jobs on it, seen from outside.
+
+The first one is started before the command line is read (`early`), so that it imports while the run
+is planned.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import select
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Hashable
+from typing import TYPE_CHECKING, Any
+
+from fuzzfarm.harness import early_start
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
+from fuzzfarm.targets import descriptors, masking
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.jobs.plan import Job
+    from fuzzfarm.harness.jobs.worker import Begin
+
+
+class Prepared:
+    """A prepared process; `started`: the one that is there already."""
+
+    def __init__(self, python: str, started: early_start.Started | None = None) -> None:
+        self.pid, control, log_fd = started or early_start.start(python)
+        self._control = socket.socket(fileno=control.detach())
+        self._log_fd: int | None = log_fd
+        self._number = 0
+        self._code: int | None = None
+
+    def poll(self) -> int | None:
+        """Exit code, as `subprocess.Popen` gives it; None while it runs."""
+        return self._reap(os.WNOHANG)
+
+    def _reap(self, how: int) -> int | None:
+        if self._code is None:
+            pid, status = os.waitpid(self.pid, how)
+            self._code = os.waitstatus_to_exitcode(status) if pid else None
+        return self._code
+
+    def fork(self, engine: str, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
+        """A worker for the job of this spec file, with its events, statistics and log.
+
+        ConnectionError when the process takes no more jobs.
+        """
+        self._number += 1
+        try:
+            self.ask({"number": self._number, "engine": engine, "spec": str(spec)}, fds)
+        except ConnectionError:
+            if self._number > 1:
+                raise
+            # It never had a job: it ended as it started, and the worker's end will say so.
+        return Fork(self, self._number, spec.with_name("log.txt"))
+
+    def ask(self, request: dict[str, Any], fds: tuple[int, ...] = ()) -> None:
+        """Send a request; see `fuzzfarm.harness.workers.fork_server`."""
+        socket.send_fds(self._control, [json.dumps(request).encode()], fds)
+
+    def early_words(self) -> bytes:
+        """What it printed before it had a job: why it could not start."""
+        return b"" if self._log_fd is None else os.pread(self._log_fd, 1 << 20, 0)
+
+    def close(self) -> None:
+        """End it, and with it all that it forked."""
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.pid, signal.SIGKILL)
+        self._reap(0)
+        confinement.remove_folders(self.pid)
+        self._control.close()
+        if self._log_fd is not None:
+            os.close(self._log_fd)
+            self._log_fd = None
+
+
+class Fork:
+    """A worker's process, of which its events tell: `hear` them. Otherwise as `subprocess.Popen`.
+
+    `pid` is 0 until it exists.
+    """
+
+    def __init__(self, prepared: Prepared, number: int, log: pathlib.Path) -> None:
+        self.pid = 0
+        self._log = log
+        self._prepared = prepared
+        self._number = number
+        self._code: int | None = None
+        self._fd: int | None = None
+
+    def hear(self, message: Message) -> None:
+        """Take in what a message says of the process."""
+        match message:
+            case Begun(pid=pid):
+                self._forget()
+                self.pid = pid
+                with contextlib.suppress(ProcessLookupError):  # it has ended, as we shall hear
+                    self._fd = descriptors.of_process(self.pid)
+            case Ended(code=code):
+                self._code = code
+            case Apart():  # the prepared process took no more jobs
+                self._code = 0
+
+    def request(self, line: bytes) -> None:
+        """Have it forked again, as the JSON says."""
+        path = self._log.with_name("again.json")  # it may be longer than a datagram
+        path.write_bytes(line)
+        try:
+            self._prepared.ask({"number": self._number, "again": str(path)})
+        except ConnectionError:
+            self._code = 0  # its process is gone, or takes no more requests
+
+    def poll(self) -> int | None:
+        """Exit code of the worker, or of the process that it was to be forked from."""
+        if self._code is None:
+            self._code = self._prepared.poll()
+            if self._code is not None and not self.pid:
+                with self._log.open("ab") as log:
+                    log.write(masking.current().data(self._prepared.early_words()))
+        return self._code
+
+    def wait(self, timeout: float | None = None) -> int:
+        """Exit code once it has ended, 0 if it is not known yet; else subprocess.TimeoutExpired."""
+        if self._fd is not None:
+            ended = select.poll()
+            ended.register(self._fd, select.POLLIN)
+            if not ended.poll(None if timeout is None else timeout * 1000):
+                raise subprocess.TimeoutExpired("a worker", timeout or 0.0)
+        return self.poll() or 0
+
+    def close(self) -> None:
+        """Give its descriptor back; one that does not exist yet never will."""
+        if not self.pid and self.poll() is None:
+            self._prepared.close()
+        self._forget()
+
+    def _forget(self) -> None:
+        if self._fd is not None:
+            os.close(self._fd)
+            self._fd = None
+
+
+def subject_of(job: Job) -> Hashable:
+    """What jobs have in common whose workers come from one prepared process."""
+    found, subject = job.selected.found, job.selected.subject_name
+    permissions = job.selected.check.permissions  # a process cannot leave its sandbox
+    return job.environment.python, job.engine, found.module, subject, found.sys_path, permissions
+
+
+class Stock:
+    """The prepared processes of a run: one for each subject, engine and interpreter."""
+
+    def __init__(self, *, apart: bool = False) -> None:
+        """`apart`: one for each job, so that none finds there what another one left."""
+        self._apart = apart
+        self._of: dict[Hashable, Prepared] = {}
+        self._all: list[Prepared] = []
+
+    def begin(self, job: Job) -> Begin:
+        """What makes a worker for the job."""
+        subject = (subject_of(job), job.name if self._apart else "", job.uninstrumented)
+        python = str(job.environment.python)
+
+        def begin(spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
+            if subject in self._of:
+                with contextlib.suppress(ConnectionError):  # it takes no more jobs, or has ended
+                    return self._of[subject].fork(job.engine, spec, fds)
+            prepared = self._of[subject] = self._new(python)
+            return prepared.fork(job.engine, spec, fds)
+
+        return begin
+
+    def _new(self, python: str) -> Prepared:
+        started = (
+            early_start.first.pop() if python == sys.executable and early_start.first else None
+        )
+        self._all.append(Prepared(python, started))
+        return self._all[-1]
+
+    def close(self) -> None:
+        """End all of them, and one that no job had a use for."""
+        unused = [Prepared(sys.executable, started) for started in early_start.first]
+        early_start.first.clear()
+        for prepared in (*self._all, *unused):
+            prepared.close()

@@ -1,0 +1,1 @@
+"""The data that a supervisor and its workers exchange: job specification, messages, last input."""

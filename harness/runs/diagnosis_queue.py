@@ -1,0 +1,171 @@
+"""Trials that also ask whether instrumentation caused a failure, before they call it flaky."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import pathlib
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.culprit_search import Names
+from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
+from fuzzfarm.harness.runs.reproduction import Trials, Verdict
+from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.targets.kinds import Suite, Tests
+from fuzzfarm.targets.pytest.stored import stored
+
+MAX_DIAGNOSES: Final = 50
+"""Failures of one check that are diagnosed in a run; further ones are called flaky."""
+Key = tuple[str, str, Names]
+"""The name of a check on a subject, a fingerprint (empty for a refusal), and the exclusions with
+which it was seen."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Result:
+    """The end of a diagnosis: whether instrumentation is the cause, and the further exclusions."""
+
+    symptom: Symptom
+    fingerprint: str
+    """Empty if the failure was that the job could not be loaded."""
+    is_cause: bool
+    names: Names
+
+
+@dataclasses.dataclass(slots=True)
+class _Case:
+    symptom: Symptom
+    verdicts: list[Verdict] = dataclasses.field(default_factory=list)
+    """The verdicts that stand if instrumentation is not the cause."""
+
+
+class DiagnosingTrials(Trials):
+    """Holds back verdicts of failures that no clean process showed, and diagnoses one at a time."""
+
+    def __init__(
+        self, folder: pathlib.Path, at_once: int, jobs: Sequence[Running], *, steady: bool = False
+    ) -> None:
+        super().__init__(folder, at_once, steady=steady)
+        self._jobs = jobs
+        self._cases: dict[Key, _Case] = {}
+        self._diagnosis: Diagnosis | None = None
+        """The diagnosis of the first case."""
+        self._innocent: set[Key] = set()
+        """Failures that are known not to be caused by instrumentation."""
+        self._explained: set[Key] = set()
+        """Failures that are known to be."""
+        self._counts = collections.Counter[str]()
+        self.results: list[Result] = []
+
+    @property
+    def pending(self) -> int:
+        """Suspects without a verdict, and refusals without a diagnosis."""
+        return super().pending + len(self._cases)
+
+    @property
+    def running(self) -> int:
+        """Clean processes at work now."""
+        return super().running + (self._diagnosis is not None)
+
+    @property
+    def fds(self) -> list[int]:
+        """Descriptors to wait on."""
+        return [*super().fds, *(self._diagnosis.fds if self._diagnosis else ())]
+
+    def has_doubts(self, job: Job) -> bool:
+        """Return whether a failure of the job may yet turn out to be the instrumentation's."""
+        suspects = (*self._waiting, *(trial.suspect for trial in self._running))
+        names = {suspect.job.selected.name for suspect in suspects if not suspect.regression}
+        return job.selected.name in names | {name for name, _, _ in self._cases}
+
+    def add_refusal(self, job: Job, message: str) -> bool:
+        """Diagnose a job that could not be loaded; return False if that is of no use."""
+        return self._open("", Symptom(job, Failure(LOAD, "", message), None)) is not None
+
+    def add_idle_test(self, job: Job, test: str, reason: str) -> None:
+        """Diagnose a test that could not be set up; one test stands for all with this reason."""
+        self._open(reason, Symptom(job, Failure(SETUP, "", reason), stored(test, b"")))
+
+    def poll(self) -> list[Verdict]:
+        """Return the verdicts that are final, and start what can be started. Never block."""
+        verdicts = [verdict for verdict in super().poll() if not self._holds(verdict)]
+        if self._diagnosis is not None and self._diagnosis.poll():
+            verdicts += self._close()
+        # The next diagnosis needs the exclusions that the supervisor makes of the last result.
+        if self._diagnosis is None and self._cases and not self.results:
+            symptom = next(iter(self._cases.values())).symptom
+            job = next(one.job for one in self._jobs if one.job.name == symptom.job.name)
+            folder = self._folder / "diagnosis"
+            self._diagnosis = Diagnosis(symptom, job, folder, steady=self._steady)
+        return verdicts
+
+    def abandon(self) -> list[Verdict]:
+        """End all trials and diagnoses at once. A cause that is established by now counts."""
+        verdicts: list[Verdict] = []
+        while self._cases:
+            verdicts += self._close()
+        return verdicts + super().abandon()
+
+    def _holds(self, verdict: Verdict) -> bool:
+        """Open a case if the verdict calls for one, and return whether it has to wait for that."""
+        suspect = verdict.suspect
+        key = _key(suspect.job, suspect.fingerprint)
+        symptom = Symptom(suspect.job, suspect.failure, suspect.data)
+        if not verdict.tries or suspect.regression or suspect.failure.type in EXTERNAL:
+            return False
+        if verdict.same:
+            self._innocent.add(key)
+        elif verdict.failed and _may_hide(suspect.failure, verdict.failure):
+            hiding = dataclasses.replace(symptom, genuine=verdict.fingerprint)
+            self._open(suspect.fingerprint, hiding)
+        if verdict.failed:
+            return False
+        if case := self._open(suspect.fingerprint, symptom):
+            case.verdicts.append(verdict)
+        return case is not None or key in self._explained
+
+    def _open(self, fingerprint: str, symptom: Symptom) -> _Case | None:
+        """Return the case of a symptom, which may be new; None if there is to be none."""
+        key, selected = _key(symptom.job, fingerprint), symptom.job.selected
+        if key not in self._cases:
+            is_instrumented = selected.subject.instrument or isinstance(selected.check, Tests)
+            is_slow = isinstance(selected.check, Suite)  # its scenarios take minutes
+            is_known = key in self._innocent or key in self._explained
+            is_spent = self._counts[selected.name] >= MAX_DIAGNOSES
+            if not is_instrumented or is_slow or is_known or is_spent:
+                return None
+            self._counts[selected.name] += 1
+            self._cases[key] = _Case(symptom)
+        return self._cases[key]
+
+    def _close(self) -> list[Verdict]:
+        """End the first case, and return its verdicts if they stand."""
+        key = next(iter(self._cases))
+        case, diagnosis, self._diagnosis = self._cases.pop(key), self._diagnosis, None
+        if diagnosis is not None:
+            diagnosis.close()
+        if diagnosis is not None and diagnosis.is_cause:
+            self._explained.add(key)
+            self.results.append(Result(case.symptom, key[1], True, diagnosis.names))
+            return []
+        self._innocent.add(key)
+        self.results.append(Result(case.symptom, key[1], False, ()))
+        return case.verdicts
+
+
+def _key(job: Job, fingerprint: str) -> Key:
+    return job.selected.name, fingerprint, job.uninstrumented
+
+
+def _may_hide(seen: Failure, genuine: Failure) -> bool:
+    """Return whether a worker's failure may have come before the one that a clean process shows.
+
+    Where a limit is reached, the two differ all the time and for other reasons.
+    """
+    is_limit = seen.kind in ("hang", "memory") or seen.type == "RecursionError"
+    is_other = (seen.type, seen.about) != (genuine.type, genuine.about)
+    return is_other and not is_limit and genuine.kind not in ("hang", "memory")

@@ -1,0 +1,48 @@
+"""What a run's end means to whoever started it: its exit code."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Collection, Iterable
+
+from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, mishap
+from fuzzfarm.harness.runs.event_log import NAME
+from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.targets.errors import FarmError, MissingError
+
+
+def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
+    """The reason for the end of the run with this folder, and the error to raise for it."""
+    if mishap(error):
+        return "full" if is_full(error) else "surroundings", error
+    if not (folder / NAME).exists():
+        return "surroundings", FarmError(f"{folder} was removed during the run: run it again")
+    return f"broke: {type(error).__name__}", error
+
+
+def exit_code(
+    reason: str, crashes: Collection[str], jobs: Iterable[Running], *, is_healthy: bool
+) -> int:
+    """Return the exit code of a run.
+
+    It is 1 for `crashes`, else the code of a job that cannot run, 130 after an interruption, 3 if
+    no job began or one failed the health check, and else 0. Jobs that rest were not to begin.
+    """
+    if reason.startswith("broke"):
+        return BROKEN
+    if reason in ("full", "surroundings"):
+        return FarmError.exit_code
+    if crashes:
+        return 1
+    if reason == "late":
+        return MissingError.exit_code
+    jobs = list(jobs)
+    refusals = [running.refused[1] for running in jobs if running.refused is not None]
+    if refusals:
+        return max(refusals)
+    if reason == "interrupted":
+        return INTERRUPTED
+    if jobs and all(running.rests for running in jobs):
+        return 0
+    has_begun = any(running.started for running in jobs)
+    return 0 if is_healthy and has_begun else MissingError.exit_code

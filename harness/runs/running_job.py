@@ -1,0 +1,371 @@
+"""One job during a run: its worker, restarted when it dies, and the totals over all of them."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import pathlib
+import re
+import sys
+import time
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.worker import Worker, starved_s
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.messages import (
+    Apart,
+    Begun,
+    Blocked,
+    Died,
+    Loading,
+    Message,
+    Over,
+    Progress,
+    Ready,
+    Refused,
+    Suspicious,
+    Test,
+)
+from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
+from fuzzfarm.harness.runs.corpus import Corpus
+from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.runs.suite_counts import Tally
+from fuzzfarm.harness.runs.totals import Totals
+from fuzzfarm.harness.workers.import_time import SILENCE_S
+from fuzzfarm.targets.kinds import OfBytes
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.failures.failure import Failure
+
+_STATS = re.compile(
+    r"^#\d+\s+(?P<what>\w+)\s+cov: (?P<edges>\d+) ft: (?P<features>\d+) corp: (?P<corpus>\d+)"
+)
+STILLBORN = 3
+"""A job whose worker dies so often in a row before it is ready is given up."""
+KILLED = 30
+"""Deaths in a row before a job is given up where somebody else killed the last: that says
+little."""
+DEAR = 10
+"""Where only counting ends a job, a test case of Hypothesis counts as so many executions: it takes
+as long."""
+MAX_LOG_BYTES = 16 << 20
+START_LIMIT_S = 120.0
+"""Wall seconds that a worker has to import and instrument its subject."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Death:
+    """A worker ended by itself: what it stands for, and the input it was executing."""
+
+    pid: int
+    cause: str
+    failure: Failure
+    data: bytes | None
+
+
+class Running:
+    """Starts, pauses and restarts the job's worker and adds up what it says."""
+
+    def __init__(
+        self,
+        job: Job,
+        folder: pathlib.Path,
+        corpus: Corpus,
+        seed: int,
+        options: Options,
+    ) -> None:
+        self.job = job
+        self.corpus = corpus
+        self.subject = subject_of(job)
+        self.reader = reader_of(job)
+        """Name of the job in the ledgers of the corpus."""
+        self.totals = Totals()
+        self.restarts = -1
+        """Processes that began to fuzz, but for the first."""
+        self.started = False
+        self.refused: tuple[str, int] | None = None
+        self.over = self.rests = job.name in options.resting
+        """Whether nothing of it can run any more."""
+        self.worker: Worker | None = None
+        self.ready = False
+        self.tally = Tally()
+        """Counts by test, if the job is a suite of them."""
+        self.large_seeds: tuple[str, ...] = ()
+        """Seeds to run once, but not to mutate."""
+        self.stored = 0
+        """Inputs that each worker runs before its search, where they do not count as executions."""
+        self._folder = folder
+        self._seed = seed
+        self._options = options
+        self._asked_s = 0.0
+        self.start_s: float | None = None
+        """Wall seconds from asking for its first worker to the first execution."""
+        self.said_ready = False
+        """Whether people were told of that."""
+        self._before = 0
+        self._inherited: int | None = None
+        self._stillborn = 0
+        self._deadly: dict[str, None] = {}
+        self._known_hangs: tuple[str, ...] = ()
+        self._died: tuple[int, int] | None = None
+        """Exit code and pid of the worker's fork, which waits to be told how to go on."""
+        self._apart = False
+        """Whether the prepared process refused the job, which then begins in another one."""
+        self._rate = (time.monotonic(), 0, 0.0)
+        self.is_suspicious = False
+        """Whether instrumentation may be the cause of its refusal."""
+        self._loading_starved_s: float | None = None
+        """While an execution imports or compiles: how long it had waited for a processor before."""
+
+    @property
+    def seeds_folder(self) -> pathlib.Path:
+        """Where the job's seeds are staged."""
+        return self._folder / "seeds"
+
+    @property
+    def discovered(self) -> int:
+        """Features that this run found beyond those of the corpus it began with."""
+        return 0 if self._inherited is None else self.totals.features - self._inherited
+
+    @property
+    def has_worked(self) -> bool:
+        """Whether an execution has begun, even if the worker has not said so yet."""
+        if self.totals.executions or self.worker is None:
+            return self.totals.executions > 0
+        return self.ready and last_input.executions(self.worker.folder) > 0
+
+    @property
+    def waited_s(self) -> float:
+        """Wall seconds since its worker was asked for; 0 once one was ready."""
+        waits = self.started and self.start_s is None
+        return time.monotonic() - self._asked_s if waits else 0.0
+
+    def start(self, stock: Stock) -> None:
+        """Have a worker forked (again) from a prepared process; its first message is `begun`."""
+        job, dictionary = self.job, self.job.dictionary
+        steady = self._options.steady
+        spec = dataclasses.replace(
+            job.spec(self._folder / str(self.restarts + 1)),
+            seed=self._next_seed(),
+            corpus=self._found_folder(),
+            store="" if steady else str(self.corpus.folder),
+            ledger="" if steady else str(self.corpus.claims.path(self.reader)),
+            seeds=(str(self.seeds_folder),),
+            inputs=self.large_seeds if self._before == self.totals.repeated else (),
+            dictionary=str(dictionary) if dictionary else "",
+            farm=(sys.executable, ROOT, *job.selected.found.sys_path),
+            deadly=tuple(self._deadly),
+            known_hangs=self._known_hangs,
+            measure=job.lane == 1,
+            executions=self._left(),
+            scale=self._options.scale,
+            steady=steady,
+            writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
+        )
+        self.ready, self._died, self.started = False, None, True
+        self._asked_s = time.monotonic()
+        self.worker = Worker(job.engine, job.environment.python, spec, begin=stock.begin(job))
+
+    def begin_again(self) -> None:
+        """End the worker and forget what it ran into; the next one has other exclusions."""
+        self.finish()
+        self.totals.begin_again()
+        self._before = self.totals.executions
+        self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
+        self._deadly, self._known_hangs, self._stillborn = {}, (), 0
+
+    def _found_folder(self) -> str:
+        """Where the worker puts what it finds: in a steady run nobody takes it from there."""
+        if not self._options.steady:
+            return str(self.corpus.inbox.box(self._folder.name, self.reader))
+        found = self._folder / f"found-{self.restarts + 1}"
+        found.mkdir(parents=True, exist_ok=True)
+        return str(found)
+
+    def go_on(self) -> None:
+        """Have the worker fork again, if its fork died; what is to be avoided is known by now."""
+        if self._died is None or self.worker is None:
+            return
+        self.ready, self._died = False, None
+        self.worker.request(
+            {
+                "seed": self._next_seed(),
+                "deadly": list(self._deadly),
+                "known_hangs": self._known_hangs,
+                "inputs": [],
+                "executions": self._left(),
+            }
+        )
+
+    def _left(self) -> int:
+        """Executions that are still to be done; -1: without end."""
+        limit = self._limit(self.restarts + 2)
+        return -1 if limit is None else max(limit - self._before, 1)
+
+    @property
+    def is_done(self) -> bool:
+        """Whether it executed as often as it was to; never, where that is without end."""
+        limit = self._limit(self.restarts + 1)
+        return limit is not None and self.totals.executions >= limit
+
+    def _limit(self, processes: int) -> int | None:
+        """Executions after which the job is over, all of so many processes together."""
+        executions = self._options.executions
+        if executions is None or not self._options.steady:
+            return None if executions is None else executions + self.totals.repeated
+        dear = not isinstance(self.job.selected.check, OfBytes)
+        return (
+            -(-executions // (DEAR if dear else 1)) + self.stored * processes + self.totals.repeated
+        )
+
+    def _next_seed(self) -> int:
+        return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
+
+    def hear(self) -> list[Message]:
+        """Take in what the worker said; returns its sightings, covers and breakdowns."""
+        worker = self.worker
+        if worker is None:
+            return []
+        for found in filter(None, map(_STATS.match, worker.stats())):
+            self._cover(found)
+        rest = [message for said in worker.messages() for message in self._take(said)]
+        limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
+        if self._loading_starved_s is not None:
+            limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
+        worker.nudge_if_silent(limit_s)
+        return rest
+
+    def _take(self, message: Message) -> Iterator[Message]:
+        """Take in one message; yields it if others have to know."""
+        match message:
+            case Begun():
+                self.restarts += 1
+                self.tally.begin()
+                self.totals.begin_worker()
+                self._loading_starved_s = None
+            case Loading(is_active=is_active) if self.worker is not None:
+                self._loading_starved_s = starved_s(self.worker.pid) if is_active else None
+            case Suspicious():
+                self.is_suspicious = True
+            case Test():
+                self.tally.hear(message)
+            case Died(code=code, pid=pid):
+                self._died = (code, pid)
+                return
+            case Ready(at_s=at_s):
+                self.ready = True
+                self._stillborn = 0
+                if self.start_s is None:
+                    self.start_s = at_s - self._asked_s
+            case Apart():
+                self._apart = True
+                return
+            case Refused(message=text, exit_code=code):
+                self.refused = (text, code)
+                return
+            case Over():
+                self.over = True
+                return
+            case Blocked(executions=executions):
+                self.totals.blocked += executions
+                return
+            case Progress():
+                self._known_hangs = message.known_hangs
+                self.totals.add(message, self._before)
+        yield message
+
+    def _cover(self, found: re.Match[str]) -> None:
+        before = self.totals.features
+        self.totals.edges = max(self.totals.edges, int(found["edges"]))
+        self.totals.features = max(before, int(found["features"]))
+        if found["what"] == "INITED" and self._inherited is None:
+            self._inherited = self.totals.features
+        elif found["what"] == "RELOAD" and self._inherited is not None:
+            self._inherited += self.totals.features - before  # of the corpus, or of other workers
+
+    def reap(self, ended: bool) -> Death | None:
+        """What the end of the worker (`ended`, before it was heard) or of its fork means.
+
+        A job whose worker ended has none afterwards; with only the fork gone, it can `go_on`.
+        """
+        worker = self.worker
+        if worker is None:
+            return None
+        if not ended and self._died is None:
+            return None
+        apart, self._apart = self._apart, False
+        code, pid = self._died or (worker.ended() or 0, worker.pid)
+        failure, data = worker.death(code), last_input.read(worker.folder)
+        is_replaced = code == last_input.REPLACED and data is None  # by the worker's own leak watch
+        self._count(worker)
+        if ended:
+            self.discard()
+        self._before = self.totals.executions
+        died_last = self.is_done and not self.over and code != 0
+        if self.is_done:
+            self.over = True
+            self.discard()  # or a fork that died last would be counted again in each round
+        if self.refused is not None or (self.over and not died_last) or apart:
+            return None
+        if is_replaced:
+            self.go_on()
+            return None
+        if not self.ready:
+            self._stillborn += 1
+            if self._stillborn >= (KILLED if cause_of(code) in EXTERNAL else STILLBORN):
+                log = worker.folder / "log.txt"
+                self.discard()
+                self.is_suspicious = cause_of(code) not in EXTERNAL
+                self.refused = (
+                    f"{self.job.name}: its worker ends ({cause_of(code)}) before it is ready; "
+                    f"see {log}",
+                    2,
+                )
+        return Death(pid, cause_of(code), failure, data)
+
+    def finish(self) -> None:
+        """Close a worker that was stopped; what it executed since it last spoke counts, too."""
+        if self.worker is not None and self.ready:
+            self._count(self.worker)
+        self.discard()
+
+    def _count(self, worker: Worker) -> None:
+        executed = self._before + last_input.executions(worker.folder)
+        self.totals.executions = max(self.totals.executions, executed)
+
+    def discard(self) -> None:
+        """Close the worker, killing what is left of it."""
+        if self.worker is not None:
+            self.worker.close()
+            self.worker = None
+            self._before = self.totals.executions
+
+    def avoid(self, data: bytes) -> str:
+        """Pass over this input from now on, because it ends the process; returns its sha256."""
+        sha256 = hashlib.sha256(data).hexdigest()
+        self._deadly[sha256] = None
+        return sha256
+
+    def rate(self) -> float:
+        """Executions per second since about a second ago."""
+        then_s, before, last = self._rate
+        now_s = time.monotonic()
+        if now_s - then_s < 1.0:
+            return last
+        last = max(self.totals.executions - before, 0) / (now_s - then_s)
+        self._rate = (now_s, self.totals.executions, last)
+        return last
+
+    def trim_log(self) -> None:
+        """A subject that prints without end must not fill the disk."""
+        if self.worker is None:
+            return
+        log = self.worker.folder / "log.txt"
+        if log.stat().st_size > MAX_LOG_BYTES:
+            with log.open("r+b") as file:
+                file.truncate(0)

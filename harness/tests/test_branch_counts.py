@@ -1,0 +1,134 @@
+"""Branches that count themselves count what atheris would."""
+
+from __future__ import annotations
+
+import collections
+import ctypes
+import itertools
+import pickle
+import types
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from fuzzfarm.harness.instrumentation import branch_counts, patch_cache
+
+atheris: Any = pytest.importorskip("atheris")
+SUBJECT = """
+import functools
+
+def work(number):
+    total = 0
+    for turn in range(number):
+        if turn % 3 == 0:
+            continue
+        total += turn if turn > 5 else -turn
+    return total + deep(number) + sum(each(number)) + within(number)(2)
+
+def deep(number):
+    return deep(number - 1) if number > 0 else 0
+
+def each(number):
+    while number > 0:
+        try:
+            yield 10 // (number - 4)
+        except ZeroDivisionError:
+            yield 0
+        finally:
+            number -= 1
+
+def within(number):
+    @functools.cache
+    def inner(other):
+        return other if other > number else number
+    return inner
+
+class Late:
+    def never(self, number):
+        return number or None
+"""
+Call = Callable[[int], object]
+numbers = itertools.count()
+
+
+def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
+    """The subject with these hooks, as a file that nobody else has."""
+    path = f"/nowhere/subject{next(numbers)}.py"
+    code = patch_cache._settled(patch_cache._patched(compile(SUBJECT, path, "exec"), hooks), path)
+    names: dict[str, Any] = {}
+    exec(code, names)
+    return types.SimpleNamespace(**names)
+
+
+class Told:
+    """Counters of libFuzzer (a list of int) after a call; `subject` counts its own branches."""
+
+    def __init__(self) -> None:
+        self.subject = loaded(patch_cache.COUNTS)
+        self._memory = (ctypes.c_ubyte * (1 << 20))()
+        branch_counts.begin(ctypes.addressof(self._memory))
+
+    def __call__(self, call: Call, number: int) -> list[int]:
+        branch_counts.clear()
+        ctypes.memset(self._memory, 0, len(self._memory))
+        call(number)
+        branch_counts.write()
+        return list(bytes(self._memory))
+
+
+@pytest.fixture
+def told() -> Iterator[Told]:
+    """The counters of a new subject."""
+    yield Told()
+    branch_counts.begin(0)
+
+
+@pytest.mark.parametrize("number", [0, 1, 4, 30])
+def test_they_are_those_of_atheris(told, monkeypatch, number: int) -> None:
+    trail: list[int] = []
+    monkeypatch.setattr(atheris, "_trace_branch", trail.append)
+    called = loaded(patch_cache.CALLS)
+    trail.clear()
+    called.work(number)
+    expected = sorted(collections.Counter(trail).values())
+    assert sorted(filter(None, told(told.subject.work, number))) == expected
+
+
+def test_counters_keep_their_places(told) -> None:
+    """Counters of branches that are reached later come behind; those of others are 0."""
+    few = told(told.subject.deep, 2)
+    told(told.subject.work, 9)
+    assert told(told.subject.deep, 2) == few
+    assert not any(told(lambda number: number, 2))
+
+
+def test_they_end_at_255(told) -> None:
+    assert max(told(told.subject.deep, 254)) == 255
+    assert max(told(told.subject.deep, 700)) == 255
+
+
+def test_a_subject_may_hash_and_store_its_code(told) -> None:
+    codes = {told.subject.deep.__code__, told.subject.work.__code__}
+    assert len(codes) == 2
+    constants = told.subject.deep.__code__.co_consts
+    own = next(one for one in constants if type(one) is branch_counts.Branch)
+    assert pickle.loads(pickle.dumps(own)) is own
+
+
+def test_many_branches_of_small_and_large_files_have_a_counter_each(told) -> None:
+    """They are reached one after the other, and fill all counters that their files have."""
+
+    def module(size: int) -> Call:
+        path = f"/nowhere/subject{next(numbers)}.py"
+        source = "def pick(n):\n" + "".join(f"    if n == {n}: return\n" for n in range(size))
+        names: dict[str, Any] = {}
+        patched = patch_cache._patched(compile(source, path, "exec"), patch_cache.COUNTS)
+        exec(patch_cache._settled(patched, path), names)
+        return names["pick"]
+
+    calls = [(pick, n) for size in (2, 40, 7) for pick in [module(size)] for n in range(size + 1)]
+    first = [bytes(told(*call)) for call in calls]
+    assert len(set(first)) == len(calls)
+    assert [bytes(told(*call)) for call in calls[::-9]] == first[::-9]
+    assert branch_counts.reached() > 3 * branch_counts.GROUP

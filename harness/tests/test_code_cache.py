@@ -1,0 +1,114 @@
+"""Compiled code is found where Python has it, and kept where Python keeps none."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import subprocess
+import sys
+import time
+
+import pytest
+
+from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.tests.farm import ROOT
+
+SCRIPT = """
+import sys
+from fuzzfarm.harness.instrumentation import code_cache as bytecode
+bytecode.keep()
+import wanted
+print(wanted.__spec__.cached, wanted.told)
+"""
+
+
+def told(folder: pathlib.Path, **variables: str) -> tuple[pathlib.Path, str]:
+    """Where a fresh process has the code of the module `wanted`, and what that module says."""
+    environment = {"PATH": os.environ["PATH"], "XDG_CACHE_HOME": str(folder / "cache"), **variables}
+    environment["PYTHONPATH"] = f"{ROOT}:{folder}"
+    done = subprocess.run(
+        [sys.executable, "-c", SCRIPT],
+        env=environment,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
+    place, word = done.stdout.split()
+    return pathlib.Path(place), word
+
+
+@pytest.fixture
+def source(tmp_path: pathlib.Path) -> pathlib.Path:
+    """A module of the user's."""
+    path = tmp_path / "wanted.py"
+    path.write_text("told = 'one'\n", encoding="utf-8")
+    return path
+
+
+def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
+    """In the user's cache, not beside the sources; an edited source is compiled anew."""
+    place, word = told(source.parent, PYTHONDONTWRITEBYTECODE="1")
+    assert word == "one"
+    assert place.is_relative_to(source.parent / "cache" / "fuzzfarm")
+    assert place.is_file()
+    assert not (source.parent / "__pycache__").exists()
+    source.write_text("told = 'another'\n", encoding="utf-8")
+    assert told(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "another")
+
+
+def test_what_lies_beside_the_sources_is_read(source: pathlib.Path) -> None:
+    """Nobody compiles a whole installation again; what does not fit its source is not believed."""
+    place, _ = told(source.parent)
+    assert place.parent == source.parent / "__pycache__"
+    before = place.read_bytes()
+    assert told(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "one")
+    source.write_text("told = 'another'\n", encoding="utf-8")
+    kept, word = told(source.parent, PYTHONDONTWRITEBYTECODE="1")
+    assert word == "another"
+    assert kept.is_relative_to(source.parent / "cache")
+    assert place.read_bytes() == before
+
+
+def test_a_place_that_the_user_chose_is_used(source: pathlib.Path) -> None:
+    """`PYTHONPYCACHEPREFIX` is where compiled code belongs, whatever else is set."""
+    prefix = source.parent / "prefix"
+    place, _ = told(source.parent, PYTHONPYCACHEPREFIX=str(prefix))
+    assert place.is_relative_to(prefix)
+    assert not (source.parent / "cache").exists()
+
+
+def test_a_folder_that_others_may_write_is_not_trusted(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Code is loaded from there."""
+    monkeypatch.setattr(sys, "pycache_prefix", None)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    shared = tmp_path / "cache" / "fuzzfarm"
+    shared.mkdir(parents=True)
+    shared.chmod(0o777)
+    assert code_cache.folder.__wrapped__() == tmp_path / f"fuzzfarm-{os.geteuid()}"
+    shared.chmod(0o700)
+    assert code_cache.folder.__wrapped__() == shared
+
+
+def test_what_nobody_reads_any_more_is_removed(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Not what is of use; and nothing that is the user's own."""
+    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path)
+    old_s = time.time() - 2 * code_cache.UNUSED_S
+    files = [tmp_path / code_cache.INSTRUMENTED / "ab" / name for name in ("unused", "used")]
+    files += [tmp_path / "bytecode" / "old.pyc", tmp_path / "other"]
+    for path in files:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(b"code")
+        os.utime(path, (old_s, old_s))
+    code_cache.used(files[1])
+    code_cache.prune()
+    assert [path.exists() for path in files] == [False, True, False, True]
+    os.utime(files[1], (old_s, old_s))
+    code_cache.prune()  # once a day is enough
+    assert files[1].exists()

@@ -1,0 +1,112 @@
+"""Code with a memory: a crash is kept with the inputs that it needs before it."""
+
+import json
+import pathlib
+import subprocess
+import sys
+
+from fuzzfarm.harness.runs.preceding_inputs import MOST_TRIES, inputs, shortest
+from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets import rows
+
+FORGETFUL = Example(
+    """
+    known = set()
+
+    def look_up(key):
+        if key in known:
+            raise KeyError(key)
+
+    def make():
+        def subject(data):
+            if data[:1] == b"S":
+                known.add(data[1:2])
+            if data[:1] == b"G":
+                look_up(data[1:2])
+        return subject
+    """,
+    seeds=(b"-", b"Ga", b"-x", b"Sa", b"--", b"Ga"),
+)
+
+
+CONTRACT = """
+import pathlib
+from fuzzfarm.targets import contract, registry
+print(contract.problems(registry.discover(pathlib.Path.cwd()).found["forgetful"]))
+"""
+
+
+def python(folder: pathlib.Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
+    """A run of this Python in a folder."""
+    command = [sys.executable, *arguments]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+
+def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | None, int]:
+    """What `shortest` comes to when exactly these are needed, and how often it asked."""
+    search, asked = shortest(earlier, data), 0
+    try:
+        row = next(search)
+        while True:
+            asked += 1
+            row = search.send(needed <= set(rows.split(row)[:-1]))
+    except StopIteration as end:
+        return end.value, asked
+
+
+def test_a_row_becomes_as_short_as_it_can_be() -> None:
+    """Inputs that are not needed are dropped. An input that fails alone needs no row, and one
+    that no earlier input makes fail gets none."""
+    many = [b"%d" % number for number in range(1000)]
+    found, asked = ask({b"3", b"998"}, many, b"x")
+    assert found == rows.joined([b"3", b"998", b"x"])
+    assert asked < MOST_TRIES
+    assert ask({b"other"}, many, b"x") == (None, 1)
+    assert ask(set(), many, b"x")[0] is None
+    assert ask(set(), [], b"x") == (None, 0)
+
+
+def test_a_row_is_text_and_a_damaged_one_a_single_input() -> None:
+    """Any bytes come back; a line that is no literal of bytes makes it an input like others."""
+    several = (b"", b"\n\r\x00\xff'\"\\", b"x" * 3000)
+    assert rows.split(rows.joined(several)) == several
+    for line in (b"1\n", b"b'x\n", b"[" * 9999, b"\xff", b"'x'\n", b""):
+        assert rows.split(rows.HEAD + line) == (rows.HEAD + line,)
+
+
+def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> None:
+    """The latest inputs of the worker follow them; neither place has to exist."""
+    corpus, recent = tmp_path / "corpus", tmp_path / "recent"
+    assert inputs(corpus, recent) == []
+    corpus.mkdir()
+    (corpus / "one").write_bytes(b"1")
+    recent.write_bytes(rows.joined([b"2", b"3"]))
+    assert inputs(corpus, recent) == [b"1", b"2", b"3"]
+
+
+def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
+    """Found, kept with them, shown, replayed, verified and made smaller."""
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"forgetful": FORGETFUL}))
+    done = farm.fuzz("run", "forgetful", "--executions", "20000")
+    assert (done.code, "new, confirmed 1/1" in done.stdout) == (1, True), done.stdout
+    assert "behind, in the same process:" in done.stdout
+    (crash,) = json.loads(farm.triage("list", "--json").stdout)["crashes"]
+    kept = (farm.home / "crashes" / crash["crash"] / "input").read_bytes()
+    first, last = rows.split(kept)
+    assert (first[:1], last[:1], first[1:2]) == (b"S", b"G", last[1:2])
+    done = farm.fuzz("replay", crash["crash"])
+    assert (done.code, "KeyError" in done.stdout) == (1, True)
+    assert farm.triage("verify", crash["crash"]).stdout.count("10 of 10 replays failed") == 1
+    assert farm.triage("minimize", crash["crash"]).code == 0
+    kept = (farm.home / "crashes" / crash["crash"] / "input").read_bytes()
+    assert [len(data) for data in rows.split(kept)] == [1, 1]
+    assert farm.triage("keep", crash["crash"]).code == 0
+    done = python(farm.project, "-c", CONTRACT)
+    assert "regression crash-" in done.stdout, done.stderr
+    assert "KeyError" in done.stdout
+    test = tmp_path / "test_it.py"
+    assert farm.triage("export", crash["crash"], "--format", "pytest", "-o", str(test)).code == 0
+    done = python(
+        tmp_path, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:faker", str(test)
+    )
+    assert (done.returncode, "KeyError" in done.stdout) == (1, True), done.stdout

@@ -1,0 +1,108 @@
+"""From found to fixed to back again: the state of a crash follows the code that ran."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+
+import pytest
+
+from fuzzfarm.harness.engines import source_digest
+from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+
+BUG = """
+    def make():
+        return lambda data: data.index(b"=")
+"""
+MENDED = BUG.replace("index", "find")
+
+
+@pytest.fixture
+def rows(tmp_path: pathlib.Path) -> Farm:
+    """A project with a bug, whose crash is known."""
+    project = write_project(tmp_path / "project", {"rows": Example(BUG, seeds=(b"a=1",))})
+    farm = Farm(tmp_path / "home", project)
+    assert run(farm) == 1
+    return farm
+
+
+def run(farm: Farm, *more: str) -> int:
+    """Exit code of a short run."""
+    return farm.fuzz("run", "rows", "--executions", "30", *more).code
+
+
+def write(farm: Farm, code: str) -> None:
+    """Change the subject."""
+    path = farm.project / "examples" / "rows" / "subject.py"
+    path.write_text(code.replace("\n    ", "\n"), encoding="utf-8")
+
+
+def state(farm: Farm) -> str:
+    """State of the only crash, as `triage list` tells it."""
+    (line,) = farm.triage("list").stdout.splitlines()
+    return line.split()[1]
+
+
+def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
+    """Without a version, and without a command between the runs."""
+    assert run(rows) == 0
+    assert state(rows) == "confirmed"
+    write(rows, MENDED)
+    done = rows.fuzz("run", "rows", "--executions", "30")
+    assert done.code == 0
+    assert ", 1 fixed; " in done.stdout
+    assert " is fixed: ValueError in examples.rows.subject.make" in done.stderr
+    assert state(rows) == "fixed"
+    write(rows, BUG)
+    done = rows.fuzz("run", "rows", "--executions", "30")
+    assert done.code == 1
+    assert " regressed, confirmed " in done.stdout
+    assert "0 new crashes, 1 known, 1 of them back; " in done.stdout
+    assert state(rows) == "regressed"
+
+
+def test_verify_tells_a_fix_from_luck(rows: Farm) -> None:
+    """What passes in other code is fixed."""
+    (crash,) = rows.crashes
+    write(rows, MENDED)
+    assert f"{crash}  fixed: 0 of 2 " in rows.triage("verify", crash, "--times", "2").stdout
+    write(rows, BUG)
+    done = rows.triage("verify", crash, "--times", "2")
+    assert done.code == 1
+    assert f"{crash}  regressed: 2 of 2 " in done.stdout
+
+
+def test_a_replay_tells_programs_how_it_ended(rows: Farm) -> None:
+    """One object, with the first failure."""
+    (crash,) = rows.crashes
+    told = json.loads(rows.fuzz("replay", crash, "--times", "2", "--json").stdout)
+    assert (told["failed"], told["tries"], told["same"]) == (2, 2, True)
+    assert told["title"].startswith("ValueError in examples.rows.subject.make")
+    write(rows, MENDED)
+    told = json.loads(rows.fuzz("replay", crash, "--json").stdout)
+    assert (told["failed"], told["tries"], told["trace"]) == (0, 1, None)
+
+
+def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
+    """A known one only when asked for; what is no kind is refused with those that are."""
+    assert run(rows, "--fail-on", "new, known") == 1
+    assert run(rows, "--fail-on", "nothing") == 0
+    done = rows.fuzz("run", "rows", "--executions", "30", "--fail-on", "old")
+    assert done.code == 2
+    assert "new, regressed, known, and nothing" in done.line
+
+
+def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None:
+    """It is that of the modules' files; a release says by its version what it is."""
+    module = tmp_path / "ledger"
+    module.mkdir()
+    for name in ("__init__.py", "rows.py", "notes.txt"):
+        (module / name).write_text("1", encoding="utf-8")
+    first = source_digest.of_files([module])
+    assert source_digest.digest(None, ("ledger",), (str(tmp_path),)) == first != ""
+    (module / "notes.txt").write_text("2", encoding="utf-8")
+    assert source_digest.of_files([module]) == first
+    (module / "rows.py").write_text("2", encoding="utf-8")
+    assert source_digest.of_files([module]) != first
+    assert source_digest.digest("pytest", ("pytest",), ()) == ""
+    assert source_digest.digest("fuzzfarm", ("fuzzfarm.targets.resp",), ()) != ""

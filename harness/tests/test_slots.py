@@ -1,0 +1,67 @@
+"""Who begins gets to work, and who could not is not begun."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+
+from fuzzfarm.harness.runs.run_status import exit_code
+from fuzzfarm.harness.tests.examples import CLEAN
+from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+
+SLOW = f"""
+    import threading
+    threading.Event().wait(3.0)
+{CLEAN}"""
+MANY = 12
+
+
+def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
+    """With more jobs than the budget can start, the rest is named once; the run is a success."""
+    examples = {f"slow{number}": Example(SLOW) for number in range(MANY)}
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))
+    done = farm.fuzz("run", "slow*", "--seconds", "15", "--jobs", "1")
+    assert done.code == 0, done.stdout
+    finished = farm.said("JobFinished")
+    begun = {event["job"] for event in farm.said("JobStarted")}
+    assert 1 <= len(begun) < MANY
+    assert {event["job"] for event in finished} == begun
+    assert all(event["executions"] > 0 for event in finished)
+    (rest,) = re.findall(r"^(\d+) of 12 jobs had no turn: ", done.stdout, re.MULTILINE)
+    assert int(rest) == MANY - len(begun)
+
+
+def test_executions_count_that_a_worker_had_no_time_to_tell(tmp_path: pathlib.Path) -> None:
+    """Its last one stops the whole process, so that it says nothing any more."""
+    code = f"""
+    import itertools, os, pathlib, signal
+    def make():
+        numbers = itertools.count(1)
+        def read(data):
+            if next(numbers) == 7:
+                pathlib.Path({str(tmp_path / "stopped")!r}).touch()
+                os.kill(os.getpid(), signal.SIGSTOP)
+        return read
+    """
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"mute": Example(code)}))
+    farm.hunt("run", "mute", "--jobs", "1", until=(tmp_path / "stopped").exists)
+    assert farm.said("JobFinished")[0]["executions"] >= 7
+
+
+def test_the_reason_decides_before_the_jobs() -> None:
+    """Our own bug, a full disk and new crashes are told whatever else there is."""
+    assert exit_code("broke: KeyError", ["crash-1"], [], is_healthy=True) == 70
+    assert exit_code("full", ["crash-1"], [], is_healthy=True) == 2
+    assert exit_code("interrupted", ["crash-1"], [], is_healthy=True) == 1
+    assert exit_code("interrupted", [], [], is_healthy=True) == 130
+    assert exit_code("budget", [], [], is_healthy=True) == 3
+
+
+def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
+    """Thresholds of a suite are wall seconds, to which a pause would add."""
+    farm = Farm(tmp_path / "home", tmp_path)
+    suites = ("mysql_proxy:statistics", "mysql_proxy:statistics@reference+cap-overshoots")
+    farm.fuzz("run", *suites, "--jobs", "1", "--scale", "0.05")
+    first, second = farm.said("JobStarted")
+    own = [it["active_s"] for it in farm.said("SuiteTestFinished") if it["job"] == first["job"]]
+    assert second["time_s"] - first["time_s"] >= sum(own) > 0

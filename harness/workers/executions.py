@@ -1,0 +1,123 @@
+"""Executions of a check without coverage: each written down first, each failure kept, all told."""
+
+from __future__ import annotations
+
+import collections
+import os
+import pathlib
+import signal
+import time
+import traceback
+
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, Over, Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import leaks, lifecycle, limits
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets import remarks
+from fuzzfarm.targets.errors import FarmError
+
+REPORT_S = 0.5
+"""Wall seconds between two progress messages."""
+
+
+class Executions:
+    """What a worker has executed so far, one input after the other."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self.count = 0
+        """Executions that began."""
+        self.scenario = ""
+        """The scenario that is running, if the check is a suite."""
+        self._channel = channel
+        self._loaded = loaded
+        size_bytes = loaded.check.max_size_bytes
+        self._recent = collections.deque[bytes](maxlen=max(MAX_RECENT_BYTES // size_bytes, 16))
+        folder = pathlib.Path(spec.folder)
+        self._keeper = Keeper(channel, folder, loaded.own, self._recent)
+        self._memory = last_input.create(folder, size_bytes)
+        self._header = memoryview(self._memory)[: last_input.HEADER_BYTES].cast("Q")
+        self._reported_s = 0.0
+        self._watch = Watch(
+            loaded.check.timeout_s,
+            lambda: self.count,
+            Executions._execute.__code__,
+            self._on_tick,
+            spec.known_hangs,
+        )
+
+    def begin(self) -> None:
+        """Get ready for the first one, and say so."""
+        self._watch.start()
+        signal.signal(signal.SIGTERM, self._leave)
+        limits.limit_memory(self._loaded.check.memory_mib)
+        self._channel.say_ready()
+
+    def run(self, data: bytes) -> tuple[object, str]:
+        """Execute the check: what it returned, and the fingerprint of its failure, or nothing.
+
+        FarmError when it says that it cannot go on.
+        """
+        self._on_tick()  # the watch's own ticks are rare where an execution mostly waits
+        if leaks.watch is not None and not self.scenario:  # scenarios differ too much to compare
+            leaks.watch.before_execution()
+        self._memory[last_input.HEADER_BYTES : last_input.HEADER_BYTES + len(data)] = data
+        self.count += 1
+        self._header[0], self._header[1] = len(data) + 1, self.count
+        self._recent.append(data)
+        try:
+            return self._execute(data), ""
+        except FarmError:
+            raise
+        except BaseException as error:  # every escape is a finding; that is the farm's job
+            return self._keep(error, data)
+
+    def report(self) -> None:
+        """Say where this process stands."""
+        self._reported_s = time.monotonic()
+        self._channel.say(
+            Progress(
+                executions=self.count,
+                slowest_s=self._watch.slowest_s,
+                counts=self._keeper.take_counts(),
+                known_hangs=tuple(sorted(self._watch.known_hangs)),
+                sampled=0,
+                seen=0,
+                singletons=0,
+                note=remarks.told(),
+                untested=remarks.untested_counts(),
+                scenario=self.scenario,
+            )
+        )
+
+    def end(self) -> None:
+        """Say that nothing is left to run, and leave."""
+        self.report()
+        self._channel.say(Over())
+        os._exit(0)
+
+    def _leave(self, _number: int, _frame: object) -> None:
+        if not self._channel.busy:
+            self.report()
+        os._exit(0)
+
+    def _execute(self, data: bytes) -> object:
+        return self._loaded.run(data, self._loaded.adapter)
+
+    def _keep(self, error: BaseException, data: bytes) -> tuple[str | None, str]:
+        """Report a failure, and return what `run` returns for it."""
+        try:
+            if self._keeper.is_blocked(error):
+                return "it ended at an attempt that the sandbox blocked", ""
+            self._keeper.keep(error, data)
+            return None, self._keeper.mark_of(error)
+        except BaseException:  # our own bug: it must not look like one of the subject
+            self._channel.say(Broke(traceback.format_exc()))
+            os._exit(lifecycle.BROKE)
+
+    def _on_tick(self) -> None:
+        if time.monotonic() - self._reported_s >= REPORT_S and not self._channel.busy:
+            self.report()

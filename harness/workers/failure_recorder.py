@@ -1,0 +1,138 @@
+"""Keeps what failed: each fingerprint once, smallest of its first inputs, then only a count."""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+import pathlib
+import traceback
+from collections.abc import Sequence
+
+from fuzzfarm.harness.failures.failure import Failure, from_exception, to_record
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Blocked, Sighting
+from fuzzfarm.harness.workers import confinement, leaks
+from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
+from fuzzfarm.targets import rows
+
+RECENT = ".recent"
+"""Ends the name of the file with what ran before the input of a sighting."""
+MAX_RECENT_BYTES = 1 << 18
+BLOCKED_PRECISION = 100
+"""The count of blocked executions is sent whenever it has grown by one part in so many."""
+IMPROVEMENTS = 8
+"""Number of slightly smaller inputs of a known fingerprint that are reported."""
+
+
+class Keeper:
+    """Turns failing executions into sightings on the channel, in this process, at the least cost.
+
+    A known path (exception type, code positions, what it always says) costs one look-up.
+    """
+
+    def __init__(
+        self,
+        channel: Channel,
+        folder: pathlib.Path,
+        own: tuple[str, ...],
+        recent: Sequence[bytes] = (),
+    ) -> None:
+        """`recent` are the latest inputs of this process, with the one that failed at the end."""
+        self._recent = recent
+        self._channel = channel
+        self._folder = folder
+        self._own = own
+        self._fingerprint_of: dict[object, str] = {}
+        self._smallest: dict[str, int] = {}
+        self._reports: dict[str, int] = {}
+        self._blocked = self._blocked_reported = 0
+        self.counts: dict[str, int] = {}
+        """Sightings since the last `take_counts`."""
+
+    def keep(self, error: BaseException, data: bytes) -> str | None:
+        """Record that `data` failed with `error`; returns the fingerprint if it is a new one."""
+        let_go(error)
+        if self.is_blocked(error):
+            return None
+        key = path_of(error)
+        known = self._fingerprint_of.get(key)
+        # `mark_of` may know a fingerprint of which nothing was kept yet.
+        if known in self._smallest and not self._improves(known, len(data)):
+            self.counts[known] = self.counts.get(known, 0) + 1
+            return None
+        if leaks.watch is not None:  # a shortage may hide behind any type of error
+            leaks.watch.after_failure()
+        failure = from_exception(error)
+        mark = self._mark(key, failure)
+        self.counts[mark] = self.counts.get(mark, 0) + 1
+        new = mark not in self._smallest
+        if new or self._improves(mark, len(data)):
+            self._report(mark, failure, data)
+        return mark if new else None
+
+    def is_blocked(self, error: BaseException) -> bool:
+        """Return whether the sandbox caused this error, and count the execution if it did.
+
+        End the worker instead if the error comes from a resource that a leak has used up.
+        """
+        if leaks.watch is not None and isinstance(error, leaks.SHORTAGES):
+            let_go(error)
+            leaks.watch.after_failure()
+        if not confinement.blocked_attempt(error):
+            return False
+        self._blocked += 1
+        unreported = self._blocked - self._blocked_reported
+        if unreported > self._blocked // BLOCKED_PRECISION:
+            self._blocked_reported = self._blocked
+            self._channel.say(Blocked(unreported))
+        return True
+
+    def mark_of(self, error: BaseException) -> str:
+        """The fingerprint of an error, which is not recorded."""
+        key = path_of(error)
+        known = self._fingerprint_of.get(key)
+        return self._mark(key, from_exception(error)) if known is None else known
+
+    def _mark(self, key: object, failure: Failure) -> str:
+        mark = fingerprint(failure, self._own)
+        if len(self._fingerprint_of) >= MAX_PATHS:
+            self._fingerprint_of.clear()
+        self._fingerprint_of[key] = mark
+        return mark
+
+    def _improves(self, mark: str, size: int) -> bool:
+        return is_worth_it(size, self._smallest[mark], self._reports[mark] <= IMPROVEMENTS)
+
+    def _report(self, mark: str, failure: Failure, data: bytes) -> None:
+        self._smallest[mark] = len(data)
+        self._reports[mark] = self._reports.get(mark, 0) + 1
+        path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
+        path.write_bytes(data)
+        if len(self._recent) > 1:
+            path.with_suffix(RECENT).write_bytes(rows.joined(self._before()))
+        self._channel.say(Sighting(mark, to_record(failure), str(path)))
+
+    def _before(self) -> list[bytes]:
+        """The latest inputs before the one that failed, as many as are worth writing down."""
+        sizes = itertools.accumulate(map(len, reversed(self._recent)))
+        many = sum(1 for size in sizes if size <= MAX_RECENT_BYTES)
+        return list(self._recent)[-max(many, 2) : -1]
+
+    def take_counts(self) -> dict[str, int]:
+        """Sightings per fingerprint since the last call."""
+        counts, self.counts = self.counts, {}
+        return counts
+
+
+def is_worth_it(size: int, smallest: int, takes_any: bool) -> bool:
+    """Whether an input of so many bytes is to replace the smallest one of its crash. One that saves
+    a fifth always is: there can be only a few dozen of those."""
+    return size < (smallest if takes_any else 0.8 * smallest)
+
+
+def let_go(error: BaseException) -> None:
+    """Free what the frames of an out-of-memory failure hold: describing it takes memory too."""
+    for link in (error, error.__context__):
+        if isinstance(link, MemoryError):
+            traceback.clear_frames(link.__traceback__)

@@ -1,0 +1,112 @@
+"""Keeps the time for imports and for JIT compilation out of the time limit of an execution.
+
+Both happen once in a process, in whichever execution needs them first. Neither is a hang of that
+input, and an interruption would leave a module half imported.
+"""
+
+from __future__ import annotations
+
+import sys
+import time
+from types import FrameType
+from typing import Final
+
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Loading
+
+LOADING_S: Final = 30.0
+"""Seconds of one execution that may be spent on the top levels of modules, or on compiling."""
+FINDING_S: Final = 1.0
+"""Seconds that may be spent elsewhere in the import system, where a loop may spend all its time."""
+SILENCE_S: Final = 15.0
+"""Wall seconds that a process which is loading may be silent, as in one long call of C code."""
+HEARTBEAT_S: Final = 0.5
+_IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
+_EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
+_INSTRUMENTS: Final = tuple(
+    f"/harness/children/{name}.py" for name in ("variants", "versions", "words")
+)
+_COMPILES: Final = ("/numba/core/compiler_lock.py",)
+
+_channel: Channel | None = None
+
+
+def connect(channel: Channel) -> None:
+    """Report on this channel when an execution is loading."""
+    global _channel  # noqa: PLW0603 - a process works for one job at a time
+    _channel = channel
+
+
+class Patience:
+    """The time that the current execution has spent on loading."""
+
+    def __init__(self) -> None:
+        self._loading_s = self._finding_s = 0.0
+        self._reported_s: float | None = None
+        """When loading was last reported; None: the supervisor knows that it is over."""
+        self._endless: set[str] = set()
+        """Modules whose import used up the allowance once, and gets no second one."""
+
+    def reset(self) -> None:
+        """Begin another execution."""
+        self._loading_s = self._finding_s = 0.0
+        self._report(loading=False)
+
+    def excuses(self, calls: list[FrameType], spent_s: float) -> bool:
+        """Return whether the seconds that were just spent in these calls do not count."""
+        files = [call.f_code.co_filename for call in calls]
+        importing = {
+            call.f_code.co_name
+            for call, file in zip(calls, files, strict=True)
+            if file.startswith(_IMPORT_SYSTEM)
+        }
+        if any(file.endswith(_INSTRUMENTS) for file in files):
+            excused = True  # the farm's own work ends, however large the package is
+        elif importing & _EXECUTES or any(file.endswith(_COMPILES) for file in files):
+            self._loading_s += spent_s
+            excused = self._loading_s <= LOADING_S and self._endless.isdisjoint(_modules(calls))
+        else:
+            self._finding_s += spent_s if importing else 0.0
+            excused = bool(importing) and self._finding_s <= FINDING_S
+        self._report(loading=excused)
+        return excused
+
+    def interrupt(self, calls: list[FrameType]) -> None:
+        """Prepare for a hang to be raised in these calls.
+
+        Python forgets a package whose import fails, but not its finished submodules. The next
+        import would then yield a package that lacks them as attributes.
+        """
+        running = _modules(calls)
+        self._endless.update(running[:1])
+        below = tuple(f"{name}." for name in running)
+        for name, module in [*sys.modules.items()] if running else ():
+            if name.startswith(below) and name not in running and _is_python(module):
+                del sys.modules[name]
+
+    def _report(self, *, loading: bool) -> None:
+        before_s = self._reported_s
+        if _channel is None or _channel.busy or (before_s is None and not loading):
+            return
+        now_s = time.monotonic()
+        if not loading or before_s is None or now_s - before_s >= HEARTBEAT_S:
+            self._reported_s = now_s if loading else None
+            _channel.say(Loading(loading))
+
+
+def _modules(calls: list[FrameType]) -> list[str]:
+    """Return the modules that are being imported in these calls, the innermost first."""
+    return [
+        str(call.f_globals.get("__name__"))
+        for call in calls
+        if call.f_code.co_name == "<module>"
+        and call.f_back is not None
+        and call.f_back.f_code.co_filename.startswith(_IMPORT_SYSTEM)
+    ]
+
+
+def _is_python(module: object) -> bool:
+    """Return whether a module has a source file; many extensions cannot be imported twice."""
+    from fuzzfarm.harness.instrumentation import code_words
+
+    return code_words.file_of(code_words.namespace_of(module)).endswith(".py")

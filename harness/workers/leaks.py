@@ -1,0 +1,175 @@
+"""Watches a worker for resources that grow with its executions, and ends it before they run out.
+
+The worker only raises a suspicion. A clean process decides whether it is a leak (`leak_probe`).
+"""
+
+from __future__ import annotations
+
+import collections
+import gc
+import os
+import pathlib
+import resource
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Growing
+from fuzzfarm.harness.workers import limits, resource_usage
+from fuzzfarm.harness.workers.resource_usage import Usage
+from fuzzfarm.targets import rows
+from fuzzfarm.targets.unpatched import unpatched
+
+FULL, NEARLY_FULL = 7 / 8, 1 / 2
+"""Shares of the room at which a worker is replaced: always, and if an execution fails."""
+SUSPICIOUS: Final = Usage(threads=16, descriptors=32, memory=4 << 20)
+"""Growth within one doubling of the executions from which on steady growth is examined."""
+LOOK_EVERY: Final = 64
+"""Executions between two measurements, in the engines that call `before_execution`."""
+MAX_FAILURES: Final = 20
+"""Failures in a nearly full worker after which it is replaced, although it grows no further."""
+RECENT: Final = 200
+MAX_RECENT_BYTES: Final = 1 << 18
+SHORTAGES: Final = (MemoryError, OSError, RuntimeError)
+"""Errors with which Python reports that it gets no memory, descriptor or thread."""
+
+
+class LeakWatch:
+    """Compares the usage with samples that are taken whenever the executions have doubled."""
+
+    def __init__(self, channel: Channel, folder: pathlib.Path) -> None:
+        self._channel = channel
+        self._folder = folder
+        self._meter = resource_usage.Meter()
+        self._spare = os.open(os.devnull, os.O_RDONLY)
+        """A descriptor that is given up when one is needed for the report."""
+        self._samples: list[tuple[int, Usage]] = []
+        self._room = Usage(0, 0, 0)
+        self._executions = self._failures = 0
+        self._has_suspected = False
+        self._latest = collections.deque[bytes](maxlen=RECENT)
+        self._memory = last_input.attach(folder)
+        self._recent: Sequence[bytes] = self._latest
+        self._count: Callable[[], int] = lambda: self._executions
+        self._before_leaving: Callable[[], None] = lambda: None
+
+    def follow(
+        self, recent: Sequence[bytes], count: Callable[[], int], before_leaving: Callable[[], None]
+    ) -> None:
+        """Use an engine's own latest inputs and count of executions; the engine calls `look`."""
+        self._recent, self._count, self._before_leaving = recent, count, before_leaving
+        self.look()
+
+    def before_execution(self) -> None:
+        """Count an execution and remember the previous input, for engines that do neither."""
+        self._remember_last_input()
+        self._executions += 1
+        if self._executions % LOOK_EVERY == 0 or self._executions.bit_count() == 1:
+            self.look()
+
+    def _remember_last_input(self) -> None:
+        if (data := last_input.of(self._memory)) is not None:
+            self._latest.append(data)
+
+    def look(self) -> None:
+        """Measure between two executions; end this process if a resource is about to run out."""
+        now, executions = self._meter.read(), self._count()
+        if not self._samples:
+            limit = resource.getrlimit(resource.RLIMIT_AS)[0]
+            self._room = resource_usage.room(now, limit - now.memory if limit >= 0 else 1 << 62)
+        elif self._used_up(now, FULL):
+            self._leave_if_growing(FULL, failed=False)
+        if not self._samples or executions >= 2 * self._samples[-1][0]:
+            self._samples.append((max(executions, 1), now))
+            self._suspect_steady_growth()
+
+    def after_failure(self) -> None:
+        """End this process if the failure probably comes from a shortage that has built up."""
+        if self._samples and self._used_up(self._meter.read(), NEARLY_FULL):
+            self._leave_if_growing(NEARLY_FULL, failed=True)
+
+    def _used_up(self, now: Usage, share: float) -> str | None:
+        """Return the name of a resource that has grown by this share of its room."""
+        grown = now.since(self._samples[0][1])
+        names = (
+            name
+            for name, a, b in zip(Usage._fields, grown, self._room, strict=True)
+            if a >= share * b
+        )
+        name = next(names, None)
+        # The stacks and heaps of a few dozen threads fill the address space.
+        return "threads" if name == "memory" and grown.threads >= SUSPICIOUS.threads else name
+
+    @unpatched
+    def _leave_if_growing(self, share: float, *, failed: bool) -> None:
+        name = self._growing(share)
+        if name is not None:
+            gc.collect()  # garbage is no leak
+            name = self._growing(share)
+        if name is None and failed:
+            self._failures += 1
+            name = (
+                self._used_up(self._meter.read(), share) if self._failures > MAX_FAILURES else None
+            )
+        if name is None:
+            return
+        limits.lift_memory_limit()
+        os.close(self._spare)
+        executions, base = self._samples[0]
+        grown = getattr(self._meter.read().since(base), name)
+        self._before_leaving()
+        self._remember_last_input()
+        last_input.forget(self._folder)
+        self._report(name, grown / max(self._count() - executions, 1), replaced=True)
+        os._exit(last_input.REPLACED)
+
+    def _growing(self, share: float) -> str | None:
+        """Return a used-up resource that also grew in the later half of the executions.
+
+        A subject that loads something large at its first call does not grow.
+        """
+        now, half = self._meter.read(), self._count() // 2
+        name = self._used_up(now, share)
+        earlier = [sample for executions, sample in self._samples[1:] if executions <= half]
+        if name is None or not earlier:
+            return None
+        later, total = (getattr(now.since(it), name) for it in (earlier[-1], self._samples[0][1]))
+        return name if 4 * later >= total else None
+
+    def _suspect_steady_growth(self) -> None:
+        """Report once if the growth for each execution did not fall over the last doublings."""
+        if self._has_suspected or len(self._samples) < 4:
+            return
+        (first, a), (second, b), (third, c) = self._samples[-3:]
+        for name, before, after, least in zip(
+            Usage._fields, b.since(a), c.since(b), SUSPICIOUS, strict=True
+        ):
+            rates = before / (second - first), after / (third - second)
+            if after >= least and 0.6 * rates[0] <= rates[1] <= 3 * rates[0]:
+                self._has_suspected = True
+                self._report(name, rates[1], replaced=False)
+                return
+
+    @unpatched
+    def _report(self, name: str, rate: float, *, replaced: bool) -> None:
+        inputs, size_bytes = [], 0
+        for data in dict.fromkeys(reversed(self._recent)):
+            inputs.append(data)
+            size_bytes += len(data)
+            if size_bytes > MAX_RECENT_BYTES:
+                break
+        expected = rows.Expected(name, rate if replaced else 0.0)
+        path = self._folder / f"growing-{os.getpid()}-{int(replaced)}"
+        path.write_bytes(rows.repeated(inputs[::-1] or [b""], expected))
+        self._channel.say(Growing(name, rate, str(path), replaced))
+
+
+watch: LeakWatch | None = None
+"""The watch of this process; None unless it is a fuzzing worker."""
+
+
+def start(channel: Channel, folder: pathlib.Path) -> None:
+    """Start watching this process, which records its last input in `folder` already."""
+    global watch  # noqa: PLW0603 - the resources belong to the whole process
+    watch = LeakWatch(channel, folder)

@@ -1,0 +1,147 @@
+"""Runs the inputs of one job under coverage.py, each once: what of the subject do they reach?
+
+The arguments are a spec file, whose `inputs` are files, and the data file to write. What an input
+raises is not our business here; one that does not end is interrupted. A suite that is given no
+inputs runs its explicit examples.
+"""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import signal
+import sys
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.kinds import Tests
+from fuzzfarm.targets.pytest.stored import stored, test_of
+from fuzzfarm.targets.registry import open_target
+
+if TYPE_CHECKING:
+    from coverage import Coverage
+
+    from fuzzfarm.targets.pytest.suite import TestSuite
+
+ANSWER = "traced.json"
+"""The name of the file with the result, in the folder of the job."""
+
+_SCRIPTS = frozenset(("setup.py", "noxfile.py"))
+"""The files that build a project. They are not code under test."""
+
+
+class _TooLongError(BaseException):
+    """An input took the time that the check allows; no `except Exception` keeps it."""
+
+
+def _interrupt(_number: int, _frame: object) -> None:
+    raise _TooLongError
+
+
+def main(arguments: list[str]) -> int:
+    """Trace the job, and write to the file `ANSWER` how many inputs ran, or why none did."""
+    import coverage
+
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    sys.path.extend(path for path in spec.sys_path if path not in sys.path)
+    target = open_target(spec.package).target
+    is_suite = isinstance(target.checks[spec.check], Tests)
+    tracer = coverage.Coverage(
+        data_file=None if is_suite else arguments[1],
+        branch=True,
+        source_pkgs=list(target.subject(spec.subject).instrument),
+        config_file=False,
+        messages=False,
+    )
+    quiet = ["module-not-imported", "module-not-measured", "no-data-collected"]
+    tracer.set_option("run:disable_warnings", quiet)
+
+    def trace_project(suite: TestSuite) -> None:
+        tracer.set_option("run:source", [str(suite.root)])
+        tracer.set_option("run:source_pkgs", list(suite.installed()))
+        tracer.start()
+
+    confinement.begin_loading(spec, str(pathlib.Path(arguments[1]).parent))
+    if not is_suite:
+        tracer.start()
+    try:
+        loaded = load_job(spec, instrumented=False, on_project=trace_project)
+        said: dict[str, object] = {"inputs": _run(spec, loaded)}
+    except FarmError as error:
+        said = {"refused": str(error), "exit_code": error.exit_code}
+    else:
+        tracer.stop()
+        tracer.save()
+        if loaded.suite is not None:
+            _save_project(tracer, loaded.suite, arguments[1])
+    # The code under test may have printed half a line, or may print more when it ends.
+    pathlib.Path(spec.folder, ANSWER).write_text(json.dumps(said), encoding="utf-8")
+    return 0
+
+
+def _run(spec: Spec, loaded: Loaded) -> int:
+    """Run the inputs, and return how many of them were for this job."""
+    folder = pathlib.Path(spec.folder)
+    confinement.begin_executing(spec, folder)
+    inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
+    if loaded.suite is not None:  # all suites of a state directory share one corpus
+        tests = set(loaded.suite.tests)
+        inputs = [data for data in inputs if test_of(data) in tests]
+    everything = inputs if spec.inputs else list(_explicit_examples(loaded))
+    memory = last_input.create(folder, max(map(len, everything), default=0))
+    signal.signal(signal.SIGVTALRM, _interrupt)
+    for data in everything:
+        last_input.write(memory, data)
+        signal.setitimer(signal.ITIMER_VIRTUAL, 3 * loaded.check.timeout_s)
+        try:
+            loaded.run(data, loaded.adapter)
+        except BaseException:  # a crash is for runs to find; here it covers as well
+            continue
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    if loaded.suite is not None:
+        loaded.suite.close()
+    return len(inputs)
+
+
+def _explicit_examples(loaded: Loaded) -> Iterator[bytes]:
+    """Yield for each test of a suite the input that runs its `@example` decorators."""
+    for test in loaded.suite.tests if loaded.suite else ():
+        yield stored(test, b"")
+
+
+def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
+    """Write the data of the project's code. Tests count only if they ran no other code of it."""
+    from coverage import CoverageData
+
+    measured, project = tracer.get_data(), Project(str(suite.root))
+    arcs = {
+        file: measured.arcs(file) or []
+        for file in measured.measured_files()
+        if pathlib.Path(file).name not in _SCRIPTS and not _is_library(file, suite)
+    }
+    code = {file: found for file, found in arcs.items() if not project.is_test("", file)}
+    kept = code if any(code.values()) else {file: found for file, found in arcs.items() if found}
+    data = CoverageData(path)
+    data.add_arcs(kept)
+    data.touch_files(kept)  # the modules that no test has imported
+    data.write()
+
+
+def _is_library(file: str, suite: TestSuite) -> bool:
+    """Return whether a file belongs to another distribution that is installed below the project."""
+    *above, below = INSTALLED_FILE.split(file)
+    package = below.partition("/")[0].removesuffix(".py")
+    return bool(above) and package not in suite.installed()
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

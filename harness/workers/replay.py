@@ -1,0 +1,220 @@
+"""Runs inputs without coverage, each in a clean process of its own, with a worker's limits.
+
+This process imports the subject and never runs an input itself: for every request it forks, and
+the fork runs one input and ends. Requests are JSON lines on stdin (`job`, `check`, `input`,
+`folder`, `limited`: whether memory is, `spare`: whether the outline has such steps), answers go to
+the channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
+subject that starts threads when imported cannot be forked: then this process runs one input itself
+and ends. With `Spec.probe` the subject is instrumented after all; see `probe`.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import faulthandler
+import functools
+import json
+import os
+import pathlib
+import sys
+import threading
+import traceback
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, TextIO
+
+from fuzzfarm.harness.failures.failure import from_exception, to_record
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.protocol import last_input, outlines
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Refused
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.workers import confinement, import_time, limits, startup, uncaught_errors
+from fuzzfarm.harness.workers.failure_recorder import let_go
+from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets import remarks, resource, rows
+from fuzzfarm.targets.errors import FarmError, MissingError
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.engines.choices.cases import Tells
+
+BROKE = 70
+PROGRAM = "program.txt"
+"""What a test case of Hypothesis did, in the folder of its execution."""
+SMALLER = "smaller"
+"""File in that folder with a smaller input that shows the same leak; empty if there is none."""
+PROBE_LIMIT_S = 150.0
+"""Wall seconds that the search for a leak may take, in addition to the limit of one execution."""
+
+
+def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
+    """Run one input in this process, which must be clean, and say how it ended."""
+    folder = pathlib.Path(request["folder"])
+    data = pathlib.Path(request["input"]).read_bytes()
+    confinement.begin_executing(spec, folder)
+    if request["limited"]:
+        limits.limit_memory(loaded.check.memory_mib)
+    if rows.expected(data) is not None:
+        _probe_for_leak(loaded, channel, folder, data)
+        return
+    *earlier, data = rows.split(data)
+    memory = last_input.create(folder, max(map(len, (*earlier, data))))
+    case, spare = loaded.case, request["spare"]
+    run = loaded.run if case is None else telling(case, folder / PROGRAM, spare=spare)
+    runs, threads = 0, set(threading.enumerate())
+
+    def execute(data: bytes) -> BaseException | None:
+        nonlocal runs
+        runs += 1
+        last_input.write(memory, data)
+        try:
+            run(data, loaded.adapter)
+            uncaught_errors.settle(threads)
+        except BaseException as error:  # every escape is the outcome that was asked for
+            return error
+        return None
+
+    code: Any = execute.__code__
+    Watch(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
+    with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
+        faulthandler.enable(fault, all_threads=False)
+        for one in earlier:
+            execute(one)
+        undecided = remarks.untested_counts()
+        error = execute(data)
+    if isinstance(error, FarmError):  # the input is none that the check can take
+        channel.say(Refused(str(error), error.exit_code))
+        return
+    if error is None:
+        for reason, count in remarks.untested_counts().items():
+            if count > undecided.get(reason, 0):  # a stored crash must not count as fixed
+                text = f"the input gave no verdict, because {reason}"
+                channel.say(Refused(text, MissingError.exit_code))
+                return
+    else:
+        let_go(error)
+        if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
+            channel.say(
+                Refused(f"the input did not run to its end: {blocked}", MissingError.exit_code)
+            )
+            return
+    failure = None if error is None else from_exception(error)
+    if failure is None:
+        channel.say(Outcome(None, None))
+    else:
+        channel.say(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
+
+
+def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:
+    """Repeat the inputs of a row, and report whether they leak."""
+    from fuzzfarm.harness.workers.leak_probe import Probe  # few replays need it
+
+    memory = last_input.create(folder, len(row))
+    try:
+        with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
+            faulthandler.enable(fault, all_threads=False)
+            leak = Probe(loaded, functools.partial(last_input.write, memory)).run(row)
+    except FarmError as error:
+        channel.say(Refused(str(error), error.exit_code))
+        return
+    except MemoryError:  # one input fills all room, which is a crash of its own
+        limits.lift_memory_limit()
+        leak = None
+    if leak is None:
+        channel.say(Outcome(None, None))
+    else:
+        (folder / SMALLER).write_bytes(leak.smaller)
+        channel.say(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
+
+
+def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
+    """A function that runs a test case and writes what it does to `path`, line by line: it may be
+    the last. `spare`: whether the outline beside it has such steps."""
+
+    def write(said: object, program: TextIO) -> None:
+        if isinstance(said, outlines.Outline):
+            outlines.write(path.parent, said, spare=spare)
+        else:
+            print(said, file=program)
+
+    def run(data: bytes, _subject: object) -> None:
+        with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
+            case.tell(data, lambda said: write(said, program))
+
+    return run
+
+
+def serve(spec: Spec, channel: Channel, orders: int) -> None:
+    """Answer the requests that come by a descriptor, until it ends. FarmError when a check cannot
+    be loaded."""
+
+    @functools.cache
+    def load(check: str) -> Loaded:
+        if spec.probe:
+            from fuzzfarm.harness.workers import probe
+
+            loaded = probe.load(spec, channel) or os._exit(0)
+        else:
+            loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
+        startup.loaded()
+        return loaded
+
+    import_time.connect(channel)
+    confinement.begin_loading(spec)
+    load(spec.check)
+    channel.say_ready()
+    for line in os.fdopen(orders, encoding="utf-8"):
+        request = json.loads(line)
+        loaded = load(request["check"])
+        forks = threading.active_count() == 1
+        pid = os.fork() if forks else 0
+        if pid == 0:
+            run = functools.partial(_run_and_leave, spec, loaded, channel, request, forks)
+            if spec.probe:
+                from fuzzfarm.harness.workers import probe
+
+                probe.run(spec, run)
+            run()
+        channel.say(Begun(pid))
+        _, status = os.waitpid(pid, 0)
+        channel.say(Ended(os.waitstatus_to_exitcode(status)))
+        confinement.clean_up_after(pid)
+
+
+def _run_and_leave(
+    spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any], forked: bool
+) -> None:
+    code = 0
+    try:
+        if forked:
+            limits.die_with_parent()
+        else:
+            channel.say(Begun(os.getpid()))
+        execute_one(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
+    except BaseException:  # our own bug: told apart from the subject's death
+        channel.say(Broke(traceback.format_exc()))
+        code = BROKE
+    if not forked:
+        channel.say(Ended(code))
+    os._exit(code)
+
+
+def main(arguments: list[str]) -> int:
+    """Replay for the job in the spec file named by the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    channel, orders = Channel(spec.event_fd), limits.orders_apart()
+    resource.every = 1  # the verdict of a replay is a function of the input alone
+    # Before the subject: one that handles signals itself, as engines of WebAssembly do, comes
+    # first then, and its traps are no deaths. Enabling it again only changes the file.
+    faulthandler.enable(all_threads=False)
+    try:
+        serve(spec, channel, orders)
+    except FarmError as error:
+        channel.say(Refused(str(error), error.exit_code))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
