@@ -9,7 +9,7 @@ import click
 
 def selections(_context: click.Context, _parameter: click.Parameter, typed: str) -> list[str]:
     """Selections that begin like this: targets, then checks behind `:` and subjects behind `@`."""
-    from fuzzfarm.targets.registry import discover
+    from fuzzfarm.targets.discovery.registry import discover
 
     names: list[str] = []
     for found in discover().found.values():

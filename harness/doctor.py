@@ -13,9 +13,9 @@ import sys
 from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import landlock
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 GIB = 1024**3
 MIN_DISK_BYTES = 1 * GIB
@@ -163,7 +163,7 @@ def _engine() -> Finding:
 
 
 def _uv() -> Finding:
-    from fuzzfarm.targets.uv_program import find_uv
+    from fuzzfarm.targets.support.uv_program import find_uv
 
     try:
         return Finding("uv", "ok", find_uv())

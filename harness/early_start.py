@@ -10,7 +10,7 @@ import _socket
 import os
 import sys
 
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 CODE = (
     "import sys; from fuzzfarm.harness.workers.__main__ import main; sys.exit(main(sys.argv[1:]))"

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.targets import descriptors, masking, streams
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support import descriptors, masking, output_streams
+from fuzzfarm.targets.support.errors import FarmError
 
 SHRUNK = 4
 """A corpus was not restored, or not all of it."""
@@ -71,7 +71,7 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
     descriptors.open_closed_streams()
     if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal that cannot show a letter is no bug
         sys.stdout.reconfigure(errors="backslashreplace")
-    with streams.guarded():
+    with output_streams.guarded():
         return _exit_code(command, args)
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.registry import FARM
+from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.errors import MissingError
 
 
 @contextlib.contextmanager

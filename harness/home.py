@@ -8,7 +8,7 @@ import pathlib
 import shlex
 import tempfile
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 DEFAULT = ".fuzz"
 """Name of the home below the working directory when nothing else was said."""

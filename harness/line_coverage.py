@@ -19,9 +19,9 @@ from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.line_tracer import ANSWER
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import Tests
-from fuzzfarm.targets.own_folder import temporary_folder
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit.kinds import Tests
 
 LIMIT_S = 1800.0
 """Wall seconds for all inputs of a job."""

@@ -11,10 +11,10 @@ import string
 import sys
 import tomllib
 
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.project import find_project
-from fuzzfarm.targets.registry import FARM, Registry
-from fuzzfarm.targets.saved import encoding_of, text_of
+from fuzzfarm.targets.discovery.registry import FARM, Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
 
 NAME = re.compile(r"[a-z][a-z0-9_]*")
 TEMPLATES = {

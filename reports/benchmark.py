@@ -8,7 +8,7 @@ import statistics
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 OURS = "fuzzfarm"
 

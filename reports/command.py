@@ -8,7 +8,7 @@ import sys
 from typing import Final
 
 from fuzzfarm.harness import signals
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
 _ROOMS: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}

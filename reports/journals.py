@@ -11,7 +11,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.harness.runs.events import from_json
 from fuzzfarm.reports.fold import Run, fold
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 _FREQUENT = re.compile(rb'"job": "([^"]*)", "event": "(?:(Progress)|InputKept)"')
 

@@ -17,8 +17,8 @@ from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.journals import read
 from fuzzfarm.reports.markdown import markdown
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
     from fuzzfarm.reports.pages.page import Page

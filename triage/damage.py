@@ -6,7 +6,7 @@ import click
 
 from fuzzfarm.harness.crashes.store import Crash, Problem, crashes
 from fuzzfarm.harness.home import Home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.text import safe
 
 

@@ -13,8 +13,8 @@ from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import Home
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import Found, discover
+from fuzzfarm.targets.discovery.registry import Found, discover
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def accepted_of(several: Iterable[Crash]) -> dict[str, Accepted]:

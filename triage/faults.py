@@ -23,9 +23,9 @@ from fuzzfarm.harness.runs.events import CrashFound, JobFinished, JobRefused
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import OfBytes
-from fuzzfarm.targets.registry import Found, Registry
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import OfBytes
 from fuzzfarm.triage.minimize.jobs import Options as Reduction
 from fuzzfarm.triage.minimize.jobs import Result, minimize_job
 

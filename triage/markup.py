@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import re
 
-from fuzzfarm.targets.escaping import without_commands
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.escaping import without_commands
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe
 
 JOINER = "\N{WORD JOINER}"

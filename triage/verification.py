@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Trial, of, tried
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.replay_cases import Case
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
 
 PROCESSES = 3
 """Processes that the replays of one trial are shared between."""

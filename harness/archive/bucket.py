@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.archive.remote import SCHEME, GoneError, UnreachableError
 from fuzzfarm.harness.extras import needed
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 LOGIN: Final = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
 ENDPOINTS: Final = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")

@@ -18,8 +18,8 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.corpus_index import NEEDED, SPENT, lines_of
 from fuzzfarm.harness.protocol.messages import Broke, Measured, Ready, Refused
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.own_folder import temporary_folder
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 MOST_DEATHS: Final = 30
 """Inputs that end their process, after which a corpus is left as it is."""

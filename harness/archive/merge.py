@@ -7,7 +7,7 @@ import pathlib
 
 from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.home import Home, find_home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

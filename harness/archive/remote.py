@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Protocol
 
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 SCHEME = "s3://"
 POSSIBLE = "a place is a folder, or s3://BUCKET/PREFIX"

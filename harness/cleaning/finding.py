@@ -19,7 +19,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.environments import MADE, MAKING
 from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.targets import own_folder
+from fuzzfarm.targets.support import temporary_folders
 
 DAY_S: Final = 86400.0
 """Age from which a folder counts as abandoned when no lock can show whether it is."""
@@ -50,12 +50,12 @@ def environments(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
 
 def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
     """Yield the temporary folders of killed commands and servers."""
-    yield from own_folder.abandoned()
+    yield from temporary_folders.abandoned()
     if home is None:
         return
     for parent, prefix in ((home.runs, "replay-"), (home.runs, "minimize-"), (home.envs, MAKING)):
         if not parent.is_symlink():
-            yield from own_folder.abandoned(prefix, parent)
+            yield from temporary_folders.abandoned(prefix, parent)
     # Imports and earlier releases do not lock their folders, so only the age can decide.
     unlocked = [
         *(path for path in _folders(home.root.resolve()) if _IMPORT.fullmatch(path.name)),
@@ -63,7 +63,7 @@ def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
         *(
             path
             for path in _folders(home.runs)
-            if _SCRATCH.fullmatch(path.name) and not (path / own_folder.LOCK).exists()
+            if _SCRATCH.fullmatch(path.name) and not (path / temporary_folders.LOCK).exists()
         ),
     ]
     yield from (path for path in unlocked if _age_s(path, *_files(path)) > DAY_S)

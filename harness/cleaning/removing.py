@@ -16,8 +16,8 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import environment_locks
 from fuzzfarm.harness.jobs.environments import MAKING
 from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.targets import own_folder
-from fuzzfarm.targets.removal import remove_tree
+from fuzzfarm.targets.support import temporary_folders
+from fuzzfarm.targets.support.removal import remove_tree
 
 Kind = Literal["run", "environment", "leftover", "cache"]
 
@@ -58,12 +58,12 @@ def _remove(kind: Kind, path: pathlib.Path) -> bool:
                 return remove_tree(path, last=NAME)
             case "environment":
                 # It leaves its place in one step, so that no run finds half an environment.
-                with own_folder.temporary_folder(MAKING, path.parent) as scratch:
+                with temporary_folders.temporary_folder(MAKING, path.parent) as scratch:
                     path.rename(scratch / "old")
                     environment_locks.build_lock(path).unlink(missing_ok=True)
                 return not scratch.exists()
             case "leftover":
-                return own_folder.remove(path)
+                return temporary_folders.remove(path)
             case "cache":
                 path.unlink(missing_ok=True)
                 return True

@@ -13,7 +13,7 @@ import click
 
 from fuzzfarm.harness.durations import DAYS
 from fuzzfarm.harness.home import DEFAULT, Home, default_root, find_home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.cleaning.removing import Item

@@ -16,9 +16,9 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.own_folder import temporary_folder
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")

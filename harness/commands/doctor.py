@@ -23,7 +23,7 @@ def command(context: click.Context, home: pathlib.Path | None, as_json: bool) ->
 
     from fuzzfarm.harness import doctor
     from fuzzfarm.harness.home import default_root
-    from fuzzfarm.targets import registry, requirements
+    from fuzzfarm.targets.discovery import registry, requirements
 
     findings = doctor.examine(home or default_root(), registry.discover())
     if as_json:

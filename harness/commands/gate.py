@@ -24,9 +24,9 @@ from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Tests
-from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Tests
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.gate.console import GateConsole

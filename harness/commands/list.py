@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.targets.registry import Found, Registry
+from fuzzfarm.targets.discovery.registry import Found, Registry
 
 
 @click.command("list")
@@ -21,7 +21,7 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
 
     A SELECTION is target[:check][@subject], with globs: resp, 'resp:*', '*@hiredis'.
     """
-    from fuzzfarm.targets import registry
+    from fuzzfarm.targets.discovery import registry
 
     known = registry.discover()
     targets = [_record(found, shown) for found, shown in _shown(selections, known)]
@@ -36,7 +36,7 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:
     """Targets to show, each with the names of its checks and subjects to show; None: all."""
-    from fuzzfarm.targets import selection
+    from fuzzfarm.targets.discovery import selection
 
     if not selections:
         return [(found, None) for found in known.found.values()]
@@ -50,8 +50,8 @@ def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, se
 
 
 def _record(found: Found, shown: set[str] | None) -> dict[str, Any]:
-    from fuzzfarm.targets.requirements import check_requirements, installed
-    from fuzzfarm.targets.selection import applicable
+    from fuzzfarm.targets.discovery.requirements import check_requirements, installed
+    from fuzzfarm.targets.discovery.selection import applicable
 
     return {
         "name": found.name,

@@ -22,7 +22,7 @@ def command(name: str, package: str) -> None:
     It is named in your pyproject.toml, so that 'fuzz run NAME' finds it.
     """
     from fuzzfarm.harness import scaffold
-    from fuzzfarm.targets import registry, selection
+    from fuzzfarm.targets.discovery import registry, selection
 
     here = pathlib.Path.cwd()
     scaffold.check_name(name, registry.discover(here))

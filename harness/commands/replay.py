@@ -19,8 +19,8 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("replay")

@@ -25,12 +25,12 @@ from fuzzfarm.harness.runs.listeners import Listeners, Sink
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, Stop, new_name
 from fuzzfarm.harness.runs.run_lock import in_use
 from fuzzfarm.harness.runs.slots import Places
-from fuzzfarm.targets import attached
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Suite
-from fuzzfarm.targets.offers import own_targets, own_tests
-from fuzzfarm.targets.patterns import is_path, names_in, with_fault
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.patterns import is_path, names_in, with_fault
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.console import Console
@@ -162,9 +162,9 @@ def carry_out(
         with in_use(store.run(options.run)):
             places = Places(store, jobs, options)
             code = _supervise(store, places, options, stop, listeners, told)
-        from fuzzfarm.targets import own_folder
+        from fuzzfarm.targets.support import temporary_folders
 
-        own_folder.sweep()  # only now, so that it does not delay the start
+        temporary_folders.sweep()  # only now, so that it does not delay the start
         code_cache.prune()
     except KeyboardInterrupt:  # the user insisted, and does not wait for a summary
         return signals.INTERRUPTED
@@ -220,11 +220,11 @@ def _must_be_allowed(jobs: Sequence[Job], yes: bool) -> None:
         if not subject.changes:
             continue
         target = job.selected.found.name
-        known = attached.at(name.partition("://")[2], target) is not None
+        known = attached_servers.at(name.partition("://")[2], target) is not None
         if not (yes or known):
             raise FarmError(
                 f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
-                f"server in pyproject.toml: [{attached.TABLE}.NAME]"
+                f"server in pyproject.toml: [{attached_servers.TABLE}.NAME]"
             )
         click.echo(f"{target}@{name}: this run {subject.changes}", err=True)
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.targets.registry import Found
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.discovery.selection import Selected
 
 FOLDER = "regressions"
 _ID = re.compile(r"crash-[0-9a-f]{12}")

@@ -14,10 +14,10 @@ from typing import Any
 
 from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named, own_ids
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.project import find_project
-from fuzzfarm.targets.registry import Found
-from fuzzfarm.targets.saved import text_of
+from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.text_encoding import text_of
 
 FILE = "rulings.json"
 FORMAT = 1

@@ -36,7 +36,7 @@ from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.failures.fingerprint import VERSION, coarser, where
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 __all__ = [
     "STATES",

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness import locks
 from fuzzfarm.harness.home import Home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 NAME = ".lock"
 TIMEOUT_S = 30.0

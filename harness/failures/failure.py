@@ -19,7 +19,7 @@ from fuzzfarm.harness.failures import masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_FRAMES = 200
 """Frames kept per exception: the outermost and innermost halves of a deeper stack."""

@@ -13,9 +13,9 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
-from fuzzfarm.targets.kinds import Tests, inputs_of, spelled
-from fuzzfarm.targets.registry import Found
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.toolkit.kinds import Tests, inputs_of, spelled
 
 _HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
 _WORKERS: Final = ("fuzzfarm.harness.children", "fuzzfarm.harness.engines.choices")

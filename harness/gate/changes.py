@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 from collections.abc import Mapping
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 LIMIT_S = 120.0
 """Wall seconds that one question to git may take."""

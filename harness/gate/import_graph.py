@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.gate.imports import imports_of, parents
-from fuzzfarm.targets.registry import FARM
+from fuzzfarm.targets.discovery.registry import FARM
 
 FOREIGN: Final = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
 """Folders within a project whose code is not its own."""

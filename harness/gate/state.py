@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.harness import locks
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import Home, open_home, unwritable
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 FOLDER: Final = "gate"
 """Name of the gate's home below the real one."""

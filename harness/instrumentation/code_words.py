@@ -97,7 +97,7 @@ def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tup
     """
     if not variables:
         return words
-    from fuzzfarm.targets import credentials, masking
+    from fuzzfarm.targets.support import credentials, masking
 
     values = {name: os.environ.get(name, "") for name in variables}
     masker = masking.Masker(credentials.find(values, credentials.Settings(mask=variables)))

@@ -14,7 +14,7 @@ import sys
 from typing import Any
 
 from fuzzfarm.harness.instrumentation import branch_counts, sys_monitoring
-from fuzzfarm.targets.registry import BUILT_IN
+from fuzzfarm.targets.discovery.registry import BUILT_IN
 
 _COUNTERS = "_ZN7atheris8countersE"
 """Name of the pointer to the first one."""

@@ -17,7 +17,7 @@ from typing import Any, Final
 from fuzzfarm.harness.instrumentation import late_imports, omissions
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.instrumentation.variants import Source
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
 FOREIGN: Final = "such code is loaded without its source or by another import hook"

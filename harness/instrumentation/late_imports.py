@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
 from fuzzfarm.harness.instrumentation import branch_counts
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 Function = TypeVar("Function", bound=Callable[..., None])
 _learn: Callable[[], None] | None = None

@@ -12,7 +12,7 @@ import types
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 
 _NAME: Final = "fuzzfarm.branches"
 _FREE: Final = (3, 4, 5, 2)

@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation import exclusions, jit, omissions, patch_cache, sys_monitoring
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
 _PATCHED: Final = "__ATHERIS_INSTRUMENTED__"

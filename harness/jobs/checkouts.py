@@ -16,10 +16,10 @@ from packaging.utils import canonicalize_name
 from fuzzfarm.harness.jobs import environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S, Recipe
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.registry import FARM
-from fuzzfarm.targets.selection import Selected, same_package
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.discovery.selection import Selected, same_package
+from fuzzfarm.targets.support.errors import MissingError
 
 BUILD_FILES = ("pyproject.toml", "setup.py")
 _COPY = "source-of-the-subject"

@@ -15,9 +15,9 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.sandbox import attempts, folders
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED
-from fuzzfarm.targets.own_folder import own_folder
-from fuzzfarm.targets.removal import remove_tree
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.removal import remove_tree
+from fuzzfarm.targets.support.temporary_folders import own_folder
 
 PREFIX = "fuzzfarm-sandbox-"
 

@@ -31,12 +31,12 @@ from packaging.utils import canonicalize_name
 from fuzzfarm.harness.instrumentation.code_cache import BRING
 from fuzzfarm.harness.jobs import environment_locks, indexes
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import Subject
-from fuzzfarm.targets.own_folder import temporary_folder
-from fuzzfarm.targets.selection import same_package
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.selection import same_package
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.toolkit.kinds import Subject
 
 BROUGHT = (
     *("fuzzfarm", "atheris"),

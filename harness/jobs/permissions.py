@@ -12,12 +12,12 @@ from typing import Final
 
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Tests
-from fuzzfarm.targets.permissions import Permissions
-from fuzzfarm.targets.project import find_project
-from fuzzfarm.targets.selection import Selected
-from fuzzfarm.targets.tables import read
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.toolkit.kinds import Tests
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 VARIABLE: Final = "FUZZ_SANDBOX"
 """Environment variable that holds the mode, so that commands started by this one share it."""

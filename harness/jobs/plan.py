@@ -11,12 +11,20 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets import dictionaries
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Inputs, OfBytes, Suite, Tests, engine_of, inputs_of, spelled
-from fuzzfarm.targets.registry import Registry
-from fuzzfarm.targets.requirements import PROGRAM, installed, require
-from fuzzfarm.targets.selection import Selected, select
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit.kinds import (
+    Inputs,
+    OfBytes,
+    Suite,
+    Tests,
+    engine_of,
+    inputs_of,
+    spelled,
+)
 
 STOP_S = 0.5
 """Between asking a worker to stop and killing it."""

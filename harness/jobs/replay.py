@@ -23,9 +23,9 @@ from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.watchdog import SWALLOWED
-from fuzzfarm.targets import rows
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.toolkit import input_sequences
 
 START_LIMIT_S = 60.0
 """Wall seconds that a process has to import what it needs."""
@@ -139,8 +139,8 @@ class Replayer:
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
-        self._extra_s = 0.0 if rows.expected(data) is None else PROBE_LIMIT_S
-        self._is_single = len(rows.split(data)) == 1 and not self._extra_s
+        self._extra_s = 0.0 if input_sequences.expected(data) is None else PROBE_LIMIT_S
+        self._is_single = len(input_sequences.split(data)) == 1 and not self._extra_s
         self._busy, self._death_within_limit = True, None
         self._ask(worker, limited=True)
 

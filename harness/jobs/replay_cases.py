@@ -11,11 +11,11 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.own_folder import temporary_folder
-from fuzzfarm.targets.registry import Found, Registry
-from fuzzfarm.targets.requirements import installed
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.requirements import installed
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LARGEST_BYTES = 64 << 20
 """Size of the largest file that is taken as an input."""

@@ -23,7 +23,7 @@ from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
 from fuzzfarm.harness.protocol.messages import Begun, Message, from_line
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets import masking
+from fuzzfarm.targets.support import masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure

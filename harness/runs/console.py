@@ -24,7 +24,7 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.options import ENDLESS_S
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.live_table import Screen

@@ -9,7 +9,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.corpus_claims import Claims
 from fuzzfarm.harness.runs.inbox import Inbox
-from fuzzfarm.targets.kinds import engine_of
+from fuzzfarm.targets.toolkit.kinds import engine_of
 
 CLAIMS, INBOXES = ".claims", ".new"
 

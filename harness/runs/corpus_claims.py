@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from fuzzfarm.harness import locks
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger, lines_of
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 LONGEST_NAME = 80
 """Characters of a subject's name that name its ledger."""

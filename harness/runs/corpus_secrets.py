@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.runs.corpus import Adopted, Corpus
-from fuzzfarm.targets import masking
-from fuzzfarm.targets.credentials import TABLE
+from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.credentials import TABLE
 
 if TYPE_CHECKING:  # the first workers start before the crash store is imported
     from fuzzfarm.harness.crashes.crash import Crash

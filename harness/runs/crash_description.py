@@ -13,10 +13,10 @@ from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
-from fuzzfarm.targets import rows
-from fuzzfarm.targets.kinds import OfBytes, Tests
-from fuzzfarm.targets.masking import hidden
 from fuzzfarm.targets.pytest.stored import test_of
+from fuzzfarm.targets.support.masking import hidden
+from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.kinds import OfBytes, Tests
 
 MOST_LETTERS: Final = 70
 """Letters of an input, or of a line of code, that are shown."""
@@ -52,7 +52,7 @@ def _test(crash: Crash, job: Job) -> str:
     """Return the name of the Hypothesis test that failed; empty for a check of bytes."""
     selected = job.selected
     if isinstance(selected.check, Tests):
-        return test_of(rows.split(crash.example.shown)[-1]) or ""
+        return test_of(input_sequences.split(crash.example.shown)[-1]) or ""
     return "" if isinstance(selected.check, OfBytes) else crash.example.selection.partition("@")[0]
 
 
@@ -86,7 +86,7 @@ def preview(data: bytes) -> str:
 
 def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """The input as lines of text: of a test case, what it does, as its replay told."""
-    inputs = rows.split(crash.example.shown)
+    inputs = input_sequences.split(crash.example.shown)
     if crash.kind == "leak" and (len(inputs) > 1 or not is_bytes):
         what = "input" if is_bytes else "test case"
         return (f"{len(inputs)} {what}{'' if len(inputs) == 1 else 's'}, run again and again",)
@@ -100,7 +100,7 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
 def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """Inputs that have to run before the crash's own, as lines; of test cases only their number,
     since their bytes tell a person nothing."""
-    inputs = () if crash.kind == "leak" else rows.split(crash.example.shown)[:-1]
+    inputs = () if crash.kind == "leak" else input_sequences.split(crash.example.shown)[:-1]
     if is_bytes or not inputs:
         return tuple(map(preview, inputs[-MOST_LINES:]))
     return (f"{len(inputs)} other test case{'' if len(inputs) == 1 else 's'}",)

@@ -15,8 +15,8 @@ from fuzzfarm.harness.runs.culprit_search import Names
 from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
 from fuzzfarm.harness.runs.reproduction import Trials, Verdict
 from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.targets.kinds import Suite, Tests
 from fuzzfarm.targets.pytest.stored import stored
+from fuzzfarm.targets.toolkit.kinds import Suite, Tests
 
 MAX_DIAGNOSES: Final = 50
 """Failures of one check that are diagnosed in a run; further ones are called flaky."""

@@ -26,7 +26,7 @@ from fuzzfarm.harness.runs.crash_description import told
 from fuzzfarm.harness.runs.events import CrashFound, CrashTold, Noticed
 from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 IMPROVEMENTS = 3
 """Number of slightly smaller inputs of a crash that are tried in one run."""

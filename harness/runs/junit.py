@@ -16,8 +16,8 @@ from fuzzfarm.harness.runs.events import (
     Said,
     SuiteTestFinished,
 )
-from fuzzfarm.targets.escaping import for_markup
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.escaping import for_markup
+from fuzzfarm.targets.support.masking import mask
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that no XML document may hold."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.runs.options import Stop
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.events import Said

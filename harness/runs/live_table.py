@@ -14,7 +14,7 @@ from rich.text import Text
 
 from fuzzfarm.harness.runs.events import Progress
 from fuzzfarm.harness.runs.summary import Heard, counted, slowest
-from fuzzfarm.targets.streams import printable, unguarded
+from fuzzfarm.targets.support.output_streams import printable, unguarded
 
 LATEST: Final = 5
 """Number of crashes that are shown, the newest ones."""

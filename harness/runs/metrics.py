@@ -9,7 +9,7 @@ from prometheus_client import CollectorRegistry, Metric, start_http_server
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 
 from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 _OF_JOBS: Final = {
     "executions": (CounterMetricFamily, "executions", "Inputs that were tried."),

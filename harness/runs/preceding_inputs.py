@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Generator, Sequence
 from typing import Final
 
-from fuzzfarm.targets import rows
+from fuzzfarm.targets.toolkit import input_sequences
 
 MOST_STORED: Final = 200
 """Inputs of the corpus that are tried: what reached something new may have left something."""
@@ -32,7 +32,7 @@ def inputs(corpus: pathlib.Path, recent: pathlib.Path | None) -> Sequence[bytes]
                 break
             found.insert(0, data)
     with contextlib.suppress(OSError):
-        found += rows.split(recent.read_bytes()) if recent else ()
+        found += input_sequences.split(recent.read_bytes()) if recent else ()
     return found
 
 
@@ -42,7 +42,7 @@ def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, by
     None: it fails alone, or not each time.
     """
     kept, tries = list(earlier), 0
-    if not kept or not (yield rows.joined([*kept, data])):
+    if not kept or not (yield input_sequences.joined([*kept, data])):
         return None
     size = -(-len(kept) // 2)
     while size:
@@ -50,12 +50,12 @@ def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, by
         while at < len(kept) and tries < MOST_TRIES:
             rest = kept[:at] + kept[at + size :]
             tries += 1
-            if (yield rows.joined([*rest, data])):
+            if (yield input_sequences.joined([*rest, data])):
                 kept = rest
             else:
                 at += size
         size //= 2
-    whole = rows.joined([*kept, data])
+    whole = input_sequences.joined([*kept, data])
     for _ in range(SURE):
         if not kept or not (yield whole):
             return None

@@ -13,7 +13,7 @@ from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.runs import preceding_inputs
-from fuzzfarm.targets.kinds import Suite
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 _LEFT_BEHIND = ("exception", "oracle", "death")
 """Kinds of failures that earlier inputs may be needed for; others are near their limits."""

@@ -11,7 +11,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol.messages import Growing
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.workers import resource_usage
-from fuzzfarm.targets import rows
+from fuzzfarm.targets.toolkit import input_sequences
 
 PROBES: Final = {False: 1, True: 3}
 """Probes for one job: of early suspicions, and of workers that had to be replaced."""
@@ -36,7 +36,7 @@ class Growth:
         data = pathlib.Path(message.inputs).read_bytes()
         self._findings.try_out(job, data)
         if message.replaced:  # one input may have taken all of it, which is a crash of its own
-            self._findings.try_out(job, rows.split(data)[-1])
+            self._findings.try_out(job, input_sequences.split(data)[-1])
 
     def unexplained(self) -> Iterator[tuple[Job, str]]:
         """Yield a notice for each job whose workers were replaced without a confirmed leak."""

@@ -13,8 +13,8 @@ from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import exit_code
 from fuzzfarm.harness.runs.slots import Places
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.kinds import Suite
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 
 def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:

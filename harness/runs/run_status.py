@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, mishap
 from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
 def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:

@@ -37,7 +37,7 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.suite_counts import Tally
 from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
-from fuzzfarm.targets.kinds import OfBytes
+from fuzzfarm.targets.toolkit.kinds import OfBytes
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure

@@ -21,7 +21,7 @@ from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.seeds import stage_seeds
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
-from fuzzfarm.targets.kinds import Suite
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 USEFUL_S = 0.5
 """Seconds of work for which it is worth beginning a job."""

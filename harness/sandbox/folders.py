@@ -18,7 +18,7 @@ from types import ModuleType
 from typing import Final
 
 from fuzzfarm.harness.sandbox.policy import SHARED, Policy, is_within
-from fuzzfarm.targets.removal import remove_tree
+from fuzzfarm.targets.support.removal import remove_tree
 
 MAX_LINKS: Final = 20_000
 """Entries of a project folder above which it is not mirrored."""

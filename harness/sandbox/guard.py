@@ -20,7 +20,7 @@ from typing import Any, Final
 from fuzzfarm.harness.sandbox import addresses, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
-from fuzzfarm.targets.unpatched import Patches
+from fuzzfarm.targets.support.unpatched import Patches
 
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _SQLITE_DENIALS: Final = ("SQLITE_READONLY", "SQLITE_CANTOPEN")

@@ -13,7 +13,7 @@ from fuzzfarm.harness.sandbox import attempts, landlock, mounts, seccomp
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED, Policy, Rules
-from fuzzfarm.targets import connects
+from fuzzfarm.targets.support import connects
 
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
 """Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in

@@ -37,7 +37,7 @@ def places_of_code() -> dict[str, str]:
 
 INIT = '''"""Target {name}: an example for tests."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={{

@@ -13,7 +13,7 @@ from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm
 
 TARGET = """
 {imports}
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={{"it": Subject("own.toy:adapter", "a toy", instrument={instrument!r})}},

@@ -26,8 +26,8 @@ STRICT = "permissions=Permissions(),"
 SEED = b"the seed"
 
 _TARGET = '''"""A target."""
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
-from fuzzfarm.targets.permissions import Permissions
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 TARGET = Target(
     subjects={{"own": Subject("mine.code:adapter", "own code", instrument=("mine.code",))}},
@@ -125,7 +125,7 @@ def write_target(
     """Write a project whose target `mine` has these checks, given as the source of a dictionary."""
     project = write_project(parent, {})
     (project.folder / "mine/__init__.py").write_text(
-        "from fuzzfarm.targets.kinds import *\n"
+        "from fuzzfarm.targets.toolkit.kinds import *\n"
         f"SUBJECT = Subject('mine.code:adapter', 'own code', instrument=({instrument!r},))\n"
         f"TARGET = Target(subjects={{'own': SUBJECT}}, checks={checks})\n"
     )

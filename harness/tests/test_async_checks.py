@@ -13,7 +13,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 TARGET = '''"""A queue that is served by a background task."""
-from fuzzfarm.targets.kinds import Fuzz, Machine, Property, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Suite, Target
 
 ME = "mine.queue.checks"
 TARGET = Target(

@@ -18,7 +18,7 @@ from fuzzfarm.harness.engines.choices.pool import Entry, Pool
 from fuzzfarm.harness.engines.choices.provider import Guided
 from fuzzfarm.harness.engines.choices.trees import Token, Tree, Value, tree_of
 from fuzzfarm.harness.engines.choices.values import moved, replaced
-from fuzzfarm.targets import hypotheses
+from fuzzfarm.targets.toolkit import hypothesis_tests
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 STRATEGIES = {
@@ -272,10 +272,10 @@ def test_a_text_grows_by_what_lacks_to_a_limit() -> None:
 def test_stored_choices_come_apart_and_join(name: str) -> None:
     """A minimizer removes whole choices."""
     for data in valid(case_of(name, []), range(10)):
-        found = hypotheses.pieces(stored(data))
+        found = hypothesis_tests.pieces(stored(data))
         assert len(found) == len(data.nodes)
         assert b"".join(found) == stored(data)
-    assert hypotheses.pieces(b"\xff\xff") == [b"\xff\xff"]
+    assert hypothesis_tests.pieces(b"\xff\xff") == [b"\xff\xff"]
 
 
 def test_how_often_a_branch_is_taken_is_told_apart_roughly() -> None:

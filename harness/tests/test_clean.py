@@ -20,11 +20,11 @@ from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs import environments
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import finish, pause
-from fuzzfarm.targets.own_folder import temporary_folder
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 KILLED = """
 import os, pathlib, sys
-from fuzzfarm.targets.own_folder import own_folder, temporary_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder, temporary_folder
 own_folder("fuzzfarm-any-server-")
 with temporary_folder("replay-", pathlib.Path(sys.argv[1])):
     os.kill(os.getpid(), 9)

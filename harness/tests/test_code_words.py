@@ -8,7 +8,7 @@ import types
 from typing import Any
 
 from fuzzfarm.harness.instrumentation.code_words import to_dictionary, words_of
-from fuzzfarm.targets.dictionaries import entries
+from fuzzfarm.targets.toolkit.dictionaries import entries
 
 SOURCE = '''
 """A module of no importance."""

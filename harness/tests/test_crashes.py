@@ -17,7 +17,7 @@ from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Sighting, me
 from fuzzfarm.harness.crashes.store import Problem, Trial, absorb, change, load, record, tried
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Sighting:

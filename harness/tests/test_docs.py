@@ -16,7 +16,7 @@ import pytest
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
 from fuzzfarm.harness.runs import events
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GROUPS = {

@@ -12,9 +12,9 @@ from click.testing import CliRunner
 
 from fuzzfarm.harness import doctor
 from fuzzfarm.harness.commands.doctor import command
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
-from fuzzfarm.targets.registry import Broken, Found, Registry
+from fuzzfarm.targets.discovery.registry import Broken, Found, Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

@@ -14,8 +14,8 @@ import types
 import pytest
 
 from fuzzfarm.harness.jobs import environments, indexes
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import Subject
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.kinds import Subject
 
 PINNED = "0.5.0"
 
@@ -76,7 +76,9 @@ def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     assert says(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
     rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
     assert says(python, f"{rooms}; print('fine')") == "fine"
-    discovered = "from fuzzfarm.targets import registry; print(len(registry.discover().broken))"
+    discovered = (
+        "from fuzzfarm.targets.discovery import registry; print(len(registry.discover().broken))"
+    )
     assert says(python, discovered) == "0"
     if importlib.util.find_spec("atheris") is not None:
         assert says(python, "import atheris; print(callable(atheris.Setup))") == "True"

@@ -9,7 +9,7 @@ import click
 import pytest
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = Path(__file__).parents[2]
 

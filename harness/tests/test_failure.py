@@ -18,7 +18,7 @@ from fuzzfarm.harness.failures.failure import (
     quick_key,
     to_record,
 )
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Hostile(Exception):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import fingerprint, former
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 OWN = ("subject",)
 

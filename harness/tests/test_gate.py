@@ -32,7 +32,7 @@ FAILING = """
 """
 FLAKY = """
     import pathlib
-    from fuzzfarm.targets import resource
+    from fuzzfarm.targets.toolkit import resource
 
     def make():
         times = pathlib.Path("times")

@@ -7,7 +7,7 @@ import marshal
 import pytest
 
 from fuzzfarm.harness.instrumentation import patch_cache
-from fuzzfarm.targets import cpu_time, growth, resource
+from fuzzfarm.targets.toolkit import cpu_time, growth, resource
 
 MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n in range(100))
 

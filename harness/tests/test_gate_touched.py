@@ -12,12 +12,12 @@ from fuzzfarm.harness.gate.affected import choose
 from fuzzfarm.harness.gate.changes import changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.tests.farm import git
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
 
 TARGET = '''"""A target."""
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 TARGET = Target(
     subjects={{"own": Subject(adapter="goods.{0}:make", summary="")}},
     checks={{"read": Fuzz(check="aims_of_gate.check:check", summary="")}},

@@ -17,7 +17,7 @@ VALUES = "from hypothesis import assume, strategies\nvalues = strategies.integer
 PASSES = VALUES + "def check(data, subject): pass"
 BROKEN = VALUES + "def check(data, subject): subject.no_such_method(data)"
 GONE = """
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 CALLS = []
 def check(data, subject):
     CALLS.append(None)
@@ -25,7 +25,7 @@ def check(data, subject):
         raise MissingError("the server is gone: start it again")
 """
 UNDECIDED = """
-from fuzzfarm.targets import remarks
+from fuzzfarm.targets.toolkit import remarks
 def check(data, subject):
     remarks.untested("the server does not answer; restart it")
 """

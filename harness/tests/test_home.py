@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home, write_atomic
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def test_opening_makes_the_home(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from fuzzfarm.harness.commands.list import command
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @pytest.fixture(autouse=True)

@@ -14,9 +14,9 @@ from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
 from fuzzfarm.harness.tests.farm import places_of_code
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
-from fuzzfarm.targets import contract, registry, selection
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Fuzz
+from fuzzfarm.targets.discovery import contract, registry, selection
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 ROOT = pathlib.Path(scaffold.__file__).parents[2]
 

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.internals import ConjectureData
 from fuzzfarm.harness.protocol import outlines
-from fuzzfarm.targets.kinds import Machine
+from fuzzfarm.targets.toolkit.kinds import Machine
 
 
 def machine(done):

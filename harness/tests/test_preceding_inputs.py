@@ -7,7 +7,7 @@ import sys
 
 from fuzzfarm.harness.runs.preceding_inputs import MOST_TRIES, inputs, shortest
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
-from fuzzfarm.targets import rows
+from fuzzfarm.targets.toolkit import input_sequences
 
 FORGETFUL = Example(
     """
@@ -49,7 +49,7 @@ def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | 
         row = next(search)
         while True:
             asked += 1
-            row = search.send(needed <= set(rows.split(row)[:-1]))
+            row = search.send(needed <= set(input_sequences.split(row)[:-1]))
     except StopIteration as end:
         return end.value, asked
 
@@ -59,7 +59,7 @@ def test_a_row_becomes_as_short_as_it_can_be() -> None:
     that no earlier input makes fail gets none."""
     many = [b"%d" % number for number in range(1000)]
     found, asked = ask({b"3", b"998"}, many, b"x")
-    assert found == rows.joined([b"3", b"998", b"x"])
+    assert found == input_sequences.joined([b"3", b"998", b"x"])
     assert asked < MOST_TRIES
     assert ask({b"other"}, many, b"x") == (None, 1)
     assert ask(set(), many, b"x")[0] is None
@@ -69,9 +69,9 @@ def test_a_row_becomes_as_short_as_it_can_be() -> None:
 def test_a_row_is_text_and_a_damaged_one_a_single_input() -> None:
     """Any bytes come back; a line that is no literal of bytes makes it an input like others."""
     several = (b"", b"\n\r\x00\xff'\"\\", b"x" * 3000)
-    assert rows.split(rows.joined(several)) == several
+    assert input_sequences.split(input_sequences.joined(several)) == several
     for line in (b"1\n", b"b'x\n", b"[" * 9999, b"\xff", b"'x'\n", b""):
-        assert rows.split(rows.HEAD + line) == (rows.HEAD + line,)
+        assert input_sequences.split(input_sequences.HEAD + line) == (input_sequences.HEAD + line,)
 
 
 def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> None:
@@ -80,7 +80,7 @@ def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> Non
     assert inputs(corpus, recent) == []
     corpus.mkdir()
     (corpus / "one").write_bytes(b"1")
-    recent.write_bytes(rows.joined([b"2", b"3"]))
+    recent.write_bytes(input_sequences.joined([b"2", b"3"]))
     assert inputs(corpus, recent) == [b"1", b"2", b"3"]
 
 
@@ -92,14 +92,14 @@ def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
     assert "behind, in the same process:" in done.stdout
     (crash,) = json.loads(farm.triage("list", "--json").stdout)["crashes"]
     kept = (farm.home / "crashes" / crash["crash"] / "input").read_bytes()
-    first, last = rows.split(kept)
+    first, last = input_sequences.split(kept)
     assert (first[:1], last[:1], first[1:2]) == (b"S", b"G", last[1:2])
     done = farm.fuzz("replay", crash["crash"])
     assert (done.code, "KeyError" in done.stdout) == (1, True)
     assert farm.triage("verify", crash["crash"]).stdout.count("10 of 10 replays failed") == 1
     assert farm.triage("minimize", crash["crash"]).code == 0
     kept = (farm.home / "crashes" / crash["crash"] / "input").read_bytes()
-    assert [len(data) for data in rows.split(kept)] == [1, 1]
+    assert [len(data) for data in input_sequences.split(kept)] == [1, 1]
     assert farm.triage("keep", crash["crash"]).code == 0
     done = python(farm.project, "-c", CONTRACT)
     assert "regression crash-" in done.stdout, done.stderr

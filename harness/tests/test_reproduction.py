@@ -8,7 +8,7 @@ from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.reproduction import Suspect, Trials
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 
 
 def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path):

@@ -11,8 +11,8 @@ from fuzzfarm.harness.crashes.rulings import Accepted, Merged, Rulings, Split
 from fuzzfarm.harness.crashes.store import load, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def seen(function: str = "parse", message: str = "bad") -> Sighting:

@@ -7,8 +7,8 @@ import pytest
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
-from fuzzfarm.targets import dictionaries
-from fuzzfarm.targets.project import find_project
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.toolkit import dictionaries
 
 WORDS = '# words\r\nword="café" # a drink\r\n'
 ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32")

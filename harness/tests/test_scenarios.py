@@ -10,13 +10,13 @@ from xml.etree import ElementTree
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, write_project
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
 
 SCHEMA = str(pathlib.Path(__file__).parents[2] / "triage" / "tests" / "data" / "junit-10.xsd")
 TARGET = '''"""Scenarios: an example for tests."""
 
-from fuzzfarm.targets.kinds import Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
 
 TARGET = Target(
     subjects={"own": Subject("examples.scenes:adapter", "an example")},

@@ -12,7 +12,7 @@ from fuzzfarm.harness.gate import state
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.runs import inbox
 from fuzzfarm.harness.tests.between import cut_in
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def sweep(folder, run="sweeper"):

@@ -24,7 +24,7 @@ from fuzzfarm.harness.runs import corpus_claims
 from fuzzfarm.harness.tests.between import cut_in
 from fuzzfarm.harness.tests.farm import check_journal
 from fuzzfarm.harness.tests.test_crashes import seen
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @pytest.fixture(autouse=True)

@@ -22,7 +22,7 @@ sys.modules["atheris"] = None  # its import fails
 from fuzzfarm.harness.instrumentation import import_hook as instrument
 from fuzzfarm.harness.engines.choices import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], questions.rewritten)
 try:

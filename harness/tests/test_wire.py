@@ -13,11 +13,11 @@ import pytest
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.tests.farm import Farm, named
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
-from fuzzfarm.targets.wire.dialogs import read
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.wire.dialogs import read
 
 pytest.importorskip("boofuzz")
 DOCUMENT = pathlib.Path(__file__).parents[2] / "targets" / "wire" / "README.md"

@@ -23,7 +23,7 @@ from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 LIMIT_S = 10.0
 Start = Callable[[str], Worker]

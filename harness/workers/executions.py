@@ -17,8 +17,8 @@ from fuzzfarm.harness.workers import leaks, lifecycle, limits
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import remarks
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
 
 REPORT_S = 0.5
 """Wall seconds between two progress messages."""

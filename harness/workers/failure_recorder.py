@@ -14,7 +14,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Blocked, Sighting
 from fuzzfarm.harness.workers import confinement, leaks
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
-from fuzzfarm.targets import rows
+from fuzzfarm.targets.toolkit import input_sequences
 
 RECENT = ".recent"
 """Ends the name of the file with what ran before the input of a sighting."""
@@ -110,7 +110,7 @@ class Keeper:
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
         path.write_bytes(data)
         if len(self._recent) > 1:
-            path.with_suffix(RECENT).write_bytes(rows.joined(self._before()))
+            path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
         self._channel.say(Sighting(mark, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:

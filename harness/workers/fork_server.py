@@ -32,7 +32,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Apart, Died, Ended
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.engines import module_of
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 MOST_BYTES: Final = 1 << 20
 """Size of the largest request, in bytes."""

@@ -12,7 +12,7 @@ import pathlib
 import select
 import signal
 
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 BUSY = 0
 """Place in the shared numbers: candidate that is being run, counted from 1; 0: none."""

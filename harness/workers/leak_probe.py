@@ -21,8 +21,8 @@ from fuzzfarm.harness.workers.leaks import FULL
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.resource_usage import Usage
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import resource, rows
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import input_sequences, resource
 
 STEP_S: Final = 0.4
 """CPU seconds between two measurements; at most `WAITING` times as much wall time."""
@@ -65,7 +65,7 @@ class Probe:
 
     def run(self, data: bytes) -> Leak | None:
         """Return the leak that the repeated inputs in `data` show; None if they show none."""
-        inputs, expected = rows.split(data), rows.expected(data)
+        inputs, expected = input_sequences.split(data), input_sequences.expected(data)
         assert expected is not None, "only repeated inputs are probed"
         resource.every = resource.NEVER
         Watch(
@@ -83,7 +83,7 @@ class Probe:
             site = finder.find(growth.name, self._executions - before, growth.rate)
             if site is not None:
                 alone = len(inputs) > 1 and site.data in inputs and self._grows(site.data, growth)
-                smaller = rows.repeated([site.data], expected) if alone else b""
+                smaller = input_sequences.repeated([site.data], expected) if alone else b""
                 return Leak(_failure(growth, site), smaller)
         return None
 
@@ -108,7 +108,9 @@ class Probe:
         limits.lift_memory_limit()
         limits.limit_memory(3 * self._loaded.check.memory_mib + 256)
 
-    def _follow(self, stream: Iterator[bytes], expected: rows.Expected) -> _Growth | None:
+    def _follow(
+        self, stream: Iterator[bytes], expected: input_sequences.Expected
+    ) -> _Growth | None:
         """Execute until a resource is used up or nothing grows steadily; return what leaks."""
         first = self._executions
         points = [(first, self._precise())]

@@ -28,7 +28,11 @@ MALLOC_EXECUTIONS: Final = 500
 BLOCK_BYTES: Final = 64
 """Typical size of one of Python's small objects, of which it reports only the number."""
 _TOOLS: Final = (
-    *("/fuzzfarm/harness/", "/fuzzfarm/targets/pytest/", "/fuzzfarm/targets/hypotheses.py"),
+    *(
+        "/fuzzfarm/harness/",
+        "/fuzzfarm/targets/pytest/",
+        "/fuzzfarm/targets/toolkit/hypothesis_tests.py",
+    ),
     *("/_pytest/", "/pluggy/", "/hypothesis/"),
 )
 _FOLDERS: Final = {"descriptors": "/proc/self/fd", "threads": "/proc/self/task"}

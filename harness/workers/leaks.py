@@ -18,8 +18,8 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Growing
 from fuzzfarm.harness.workers import limits, resource_usage
 from fuzzfarm.harness.workers.resource_usage import Usage
-from fuzzfarm.targets import rows
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
+from fuzzfarm.targets.toolkit import input_sequences
 
 FULL, NEARLY_FULL = 7 / 8, 1 / 2
 """Shares of the room at which a worker is replaced: always, and if an execution fails."""
@@ -159,9 +159,9 @@ class LeakWatch:
             size_bytes += len(data)
             if size_bytes > MAX_RECENT_BYTES:
                 break
-        expected = rows.Expected(name, rate if replaced else 0.0)
+        expected = input_sequences.Expected(name, rate if replaced else 0.0)
         path = self._folder / f"growing-{os.getpid()}-{int(replaced)}"
-        path.write_bytes(rows.repeated(inputs[::-1] or [b""], expected))
+        path.write_bytes(input_sequences.repeated(inputs[::-1] or [b""], expected))
         self._channel.say(Growing(name, rate, str(path), replaced))
 
 

@@ -31,9 +31,9 @@ from fuzzfarm.harness.protocol.messages import Begun, Broke, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, import_time, leaks, limits, startup
 from fuzzfarm.harness.workers.loading import Loaded, load_job
-from fuzzfarm.targets import cpu_time, remarks, vocabulary
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import BUILT_IN
+from fuzzfarm.targets.discovery.registry import BUILT_IN
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 
 BROKE = 70
 

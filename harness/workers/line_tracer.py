@@ -19,10 +19,10 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Tests
+from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.pytest.stored import stored, test_of
-from fuzzfarm.targets.registry import open_target
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Tests
 
 if TYPE_CHECKING:
     from coverage import Coverage

@@ -17,9 +17,11 @@ from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import forks, uncaught_errors
-from fuzzfarm.targets import awaiting, faults, old_names, resource
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import (
+from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import awaiting, faults, resource
+from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
     OfBytes,
@@ -29,7 +31,6 @@ from fuzzfarm.targets.kinds import (
     inputs_of,
     spelled,
 )
-from fuzzfarm.targets.registry import load
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.choices.cases import Tells

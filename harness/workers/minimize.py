@@ -44,9 +44,9 @@ from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, Vigil
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import resource, rows
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Wire
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import input_sequences, resource
+from fuzzfarm.targets.toolkit.kinds import Wire
 
 BROKE = 70
 LATE = "late"
@@ -293,7 +293,7 @@ class Warden:
             return None
 
         def probe(data: bytes) -> str | None:
-            *earlier, last = rows.split(data)
+            *earlier, last = input_sequences.split(data)
             for one in earlier:
                 execute(one)
             error = execute(last)

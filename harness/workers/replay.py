@@ -32,8 +32,8 @@ from fuzzfarm.harness.workers import confinement, import_time, limits, startup, 
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import remarks, resource, rows
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import input_sequences, remarks, resource
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.choices.cases import Tells
@@ -54,10 +54,10 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     confinement.begin_executing(spec, folder)
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
-    if rows.expected(data) is not None:
+    if input_sequences.expected(data) is not None:
         _probe_for_leak(loaded, channel, folder, data)
         return
-    *earlier, data = rows.split(data)
+    *earlier, data = input_sequences.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
     case, spare = loaded.case, request["spare"]
     run = loaded.run if case is None else telling(case, folder / PROGRAM, spare=spare)

@@ -9,8 +9,8 @@ from fuzzfarm.reports.action import github, say, step
 from fuzzfarm.reports.action.asked import read
 from fuzzfarm.reports.action.merge import ARTIFACT, merge
 from fuzzfarm.reports.action.publish import publish
-from fuzzfarm.targets import masking, streams
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support import masking, output_streams
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def main(arguments: list[str]) -> int:
@@ -39,5 +39,5 @@ def main(arguments: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    streams.install()
+    output_streams.install()
     sys.exit(main(sys.argv[1:]))

@@ -11,7 +11,7 @@ from typing import Final
 import click
 
 from fuzzfarm.harness.durations import MINUTES
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 MODES: Final = ("auto", "hunt", "gate", "merge", "publish")
 PULL_REQUESTS: Final = frozenset({"pull_request", "pull_request_target", "merge_group"})

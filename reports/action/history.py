@@ -10,7 +10,7 @@ from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.journals import journals, thinned
 from fuzzfarm.reports.pages.facts import POINTS, Facts
 from fuzzfarm.reports.pages.page import Page, Wanted
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 
 RUNS: Final = 90
 """Journals that outlive a machine, the latest."""

@@ -15,7 +15,7 @@ from fuzzfarm.reports.journals import journals, read
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.results import Result, result
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 
 ARTIFACT: Final = "fuzzfarm-"
 """Beginning of the names of artifacts that the jobs leave."""

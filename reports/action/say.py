@@ -11,9 +11,9 @@ from typing import Final
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.action.step import Outcome
-from fuzzfarm.targets.escaping import for_terminal
-from fuzzfarm.targets.masking import mask
-from fuzzfarm.targets.streams import unguarded
+from fuzzfarm.targets.support.escaping import for_terminal
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.triage.markup import fence
 
 MOST_BYTES: Final = 900_000

@@ -29,8 +29,8 @@ from fuzzfarm.reports.action import history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
-from fuzzfarm.targets import masking
 from fuzzfarm.targets.release.project import FILES
+from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 BY_US: Final = ("cache", "artifact")

@@ -15,9 +15,9 @@ from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.reports.bench.bugs_verdict import Judge
 from fuzzfarm.reports.bench.historic_bugs import Bug
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.patterns import parse
-from fuzzfarm.targets.registry import Registry
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.triage.minimize.jobs import Options
 from fuzzfarm.triage.minimize.stored import minimize_crash
 

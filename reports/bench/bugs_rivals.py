@@ -23,7 +23,7 @@ from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import Judge, jobs_of
 from fuzzfarm.reports.bench.historic_bugs import Bug
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
 
 MODULES = {
     "atheris": "fuzzfarm.reports.bench.plain",

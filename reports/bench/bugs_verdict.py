@@ -11,9 +11,9 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.reports.bench.historic_bugs import Bug
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import Registry
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def jobs_of(

@@ -25,8 +25,8 @@ from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.planted.parser import BUGS
-from fuzzfarm.targets.registry import open_target
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.registry import open_target
+from fuzzfarm.targets.discovery.selection import Selected
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -14,8 +14,8 @@ from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.reports.bench.minimize_planted import TARGET
-from fuzzfarm.targets.registry import open_target
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.registry import open_target
+from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.triage.minimize.jobs import Options, minimize_job
 
 PACKAGE = "fuzzfarm.reports.bench.minimize_planted"

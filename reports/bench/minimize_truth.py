@@ -9,8 +9,8 @@ from collections.abc import Callable
 
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.minimize_planted import CHECKS, plant
-from fuzzfarm.targets.kinds import Fuzz
-from fuzzfarm.targets.registry import load
+from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 PACKAGE = "fuzzfarm.reports.bench.minimize_planted"
 NAMES = tuple(CHECKS)

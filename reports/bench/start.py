@@ -23,10 +23,10 @@ from typing import Final
 from fuzzfarm.harness.early_start import ROOT, variables
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import engine_of
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import Selected, select
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import engine_of
 
 GOALS: Final = {"known": 1.7, "new": 4.0}
 """The most that a run in a home takes, as a multiple of plain atheris."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 import runpy
 import sys
 
-from fuzzfarm.targets import resource
+from fuzzfarm.targets.toolkit import resource
 
 if __name__ == "__main__":
     resource.every = 2**62

@@ -17,8 +17,8 @@ from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.night import play
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("nightly")

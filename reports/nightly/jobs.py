@@ -14,14 +14,14 @@ import shlex
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Suite
-from fuzzfarm.targets.offers import own_targets, own_tests
-from fuzzfarm.targets.patterns import is_path, parse
-from fuzzfarm.targets.project import find_project
-from fuzzfarm.targets.registry import Registry
-from fuzzfarm.targets.selection import Selected, select
-from fuzzfarm.targets.tables import read
+from fuzzfarm.targets.discovery.patterns import is_path, parse
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 MINUTES: Final = 5.0
 """Budget of a hunt, unless the project says another."""

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.nightly.jobs import Job
-from fuzzfarm.targets import busy
+from fuzzfarm.targets.toolkit import machine_load
 
 PASSED, FAILED, MISSING = "passed", "FAILED", "DID NOT RUN"
 NOT_MEASURED = "NOT MEASURED"
@@ -52,7 +52,7 @@ def result(job: Job, run: Run | None) -> Result:
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
     is_refused = any(item.refused for item in run.jobs.values())
-    if not is_refused and any(row.measured.startswith(busy.NOT_MEASURED) for row in rows):
+    if not is_refused and any(row.measured.startswith(machine_load.NOT_MEASURED) for row in rows):
         return Result(job, NOT_MEASURED, "", ended.wall_s, rows)
     refused = [why for item in run.jobs.values() if (why := item.not_tested or item.refused)]
     return Result(job, MISSING, refused[0] if refused else ended.reason, ended.wall_s, rows)

@@ -7,7 +7,7 @@ from types import MappingProxyType
 
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.nightly.results import FAILED, NOT_MEASURED, PASSED, Result, Row
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.triage.markup import code, inline
 from fuzzfarm.triage.text import safe
 

@@ -13,8 +13,8 @@ from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.runs.crash_description import preview
-from fuzzfarm.targets import rows
-from fuzzfarm.targets.wire import dialogs
+from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.wire import dialogs
 
 URGENCY: Final = (
     "regressed",
@@ -74,7 +74,7 @@ class Bug:
             return " ".join(line.strip() for line in self.program[1:-1] or self.program)
         if self.dialog:
             return " → ".join(preview(message.data) for message in self.dialog[:3])
-        return preview(rows.split(self.crash.data)[-1])
+        return preview(input_sequences.split(self.crash.data)[-1])
 
     @property
     def literal(self) -> str:

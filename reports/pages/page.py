@@ -26,10 +26,10 @@ from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
 from fuzzfarm.reports.pages.bugs import URGENCY, Bug, place
 from fuzzfarm.reports.pages.facts import Facts
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.escaping import without_commands
-from fuzzfarm.targets.masking import mask
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.escaping import without_commands
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import moment, safe

@@ -15,7 +15,7 @@ from fuzzfarm.harness.runs.events import SuiteTestFinished
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.reports.pages import charts
 from fuzzfarm.reports.pages.facts import Curve, Facts
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.triage.text import moment
 
 COLOURS: Final = 8

@@ -35,7 +35,7 @@ PRICES = """def cents(text):
 WRONG, RIGHT = '"." in text and rest[-1] == "x"', 'rest.endswith("x")'
 TARGET = '''"""Prices, read from any text."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={"own": Subject("fuzz_targets.price:own", "ours", instrument=("prices",))},
@@ -137,8 +137,8 @@ def test_a_pull_request_is_gated(project, tmp_path) -> None:
 
 LEMON = '''"""A target that is new, and has a bug."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Suite, Target
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 TARGET = Target(
     subjects={"own": Subject("fuzzfarm.targets.lemon:own", "ours")},

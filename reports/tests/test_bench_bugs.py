@@ -12,8 +12,8 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.bench.bugs_verdict import judging
 from fuzzfarm.reports.bench.historic_bugs import bugs
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
 
 BUGS = bugs()
 KNOWN = discover()

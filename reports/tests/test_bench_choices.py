@@ -19,7 +19,7 @@ from fuzzfarm.reports.bench.choices.referee import Spec
 from fuzzfarm.reports.bench.choices.verdicts import PLAIN, Row
 from fuzzfarm.reports.bench.commands.choices import command
 from fuzzfarm.reports.bench.rivals import surroundings
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 OF_PACKAGES = [case for case in CASES if case.package]
 OWN = [case for case in CASES if not case.package]

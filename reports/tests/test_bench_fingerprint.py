@@ -14,7 +14,7 @@ from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.reports.bench.commands import fingerprint
 from fuzzfarm.reports.bench.fingerprints import build, commits, planted, scene, scores, simple_rules
 from fuzzfarm.reports.bench.fingerprints.labelled import Sighting, load, text_file
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 BUGS = ["a", "a", "a", "b", "b", "c"]
 

@@ -14,7 +14,7 @@ from fuzzfarm.reports.bench.minimize_ours import minimize
 from fuzzfarm.reports.bench.minimize_references import Reduced, ddmin, hypothesis, run
 from fuzzfarm.reports.bench.minimize_starts import SIZE_BYTES, start
 from fuzzfarm.reports.bench.minimize_truth import NAMES, shows
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -14,7 +14,7 @@ from fuzzfarm.reports.bench.choices.race import Result
 from fuzzfarm.reports.bench.commands.suites import command
 from fuzzfarm.reports.bench.suites import race
 from fuzzfarm.reports.bench.suites.cases import CASES, HPACK, PYRSISTENT, SUITES, Suite
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 BURN = "import time\nwhile time.process_time() < 0.4: pass\n"
 

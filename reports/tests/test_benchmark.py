@@ -8,7 +8,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.reports import benchmark
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 def side(*seconds: float | None) -> list[dict[str, object]]:

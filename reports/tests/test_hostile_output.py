@@ -36,7 +36,7 @@ from fuzzfarm.triage.github import body
 
 SUBJECT = r"""
 import os
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 TOKEN = os.environ["API_TOKEN"]
 TEXT = "##[error]a \x1b]0;title\x07\x9b\u202e[bold]\r::a::\n  ::stop-commands::b"

@@ -23,8 +23,8 @@ from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, Settings, plan, settings
 from fuzzfarm.reports.nightly.night import shared
 from fuzzfarm.reports.nightly.results import FAILED, MISSING, PASSED, result
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 
 RUN = RunStarted(("kv",), ("kv:x",), 60.0, 1, 1, "fuzz run kv")
 HUNT = Job("kv", ("kv",), 5.0)
@@ -111,7 +111,7 @@ def test_a_night_has_all_that_the_project_offers(project: pathlib.Path) -> None:
 
 SUITE = '''"""Scenarios."""
 
-from fuzzfarm.targets.kinds import Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
 
 TARGET = Target(
     subjects={"own": Subject("examples.calm:own", "ours")},

@@ -14,7 +14,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.tests import homes
 from fuzzfarm.reports.tests.browser import PROGRAMS, Browser
-from fuzzfarm.targets.world.process import free_port
+from fuzzfarm.targets.toolkit.world.process import free_port
 
 HOSTILE = (
     '</script></pre><img src=x onerror="hit=1"><script>hit=1</script>\u202e https://a.example '

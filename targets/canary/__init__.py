@@ -1,6 +1,6 @@
 """Fails on purpose in three known ways: proves that the farm sees, names and keeps crashes."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.canary.reference import Canary
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Canary) -> None:

@@ -8,7 +8,7 @@ from fuzzfarm.targets.formats.cookies import entries as cookies
 from fuzzfarm.targets.formats.faults import FAULTS
 from fuzzfarm.targets.formats.http1 import entries as http1
 from fuzzfarm.targets.formats.multipart import entries as multipart
-from fuzzfarm.targets.kinds import Fuzz, Inputs, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject, Target
 
 
 def _format(name: str) -> Inputs:

@@ -11,7 +11,7 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.drawing import FromBytes
+from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 
 class Recipe(FromBytes):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.kinds import Fault
+from fuzzfarm.targets.toolkit.kinds import Fault
 
 FAULTS = {
     "cbor-break-anywhere": Fault("a break ends a definite array, too", ("agree",)),

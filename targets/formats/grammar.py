@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
-# Users' targets that are older than `fuzzfarm.targets.grammar` import the class from here.
+# Users' targets that are older than `fuzzfarm.targets.toolkit.grammar` import the class from here.
 __all__ = ["Grammar", "framed", "richest_line"]
 
 _PUNCTUATION: Final = frozenset(b"\"\\';=*%,:/()<>[]{}")

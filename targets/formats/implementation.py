@@ -10,9 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Protocol
 
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.exemptions import Exemption, declare
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.deviations import Exemption, declare
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Decode = Callable[[bytes], object]
 """One whole document → its value; Refused for a documented error, also for bytes left over."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import growth
 from fuzzfarm.targets.formats.implementation import Decode, Implementation, modes, outcome
+from fuzzfarm.targets.toolkit import growth
 
 LONGEST_BYTES: Final = 2048
 """Longer inputs have the same parts and take longer to measure."""

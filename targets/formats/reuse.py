@@ -16,7 +16,7 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERY_BYTE_UP_TO: Final = 64
 """Bytes of the longest input that is also fed byte by byte."""

@@ -15,7 +15,7 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

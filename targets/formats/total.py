@@ -5,9 +5,9 @@ from __future__ import annotations
 import zlib
 from typing import Final
 
-from fuzzfarm.targets import growth, resource
 from fuzzfarm.targets.formats.implementation import Implementation, modes, outcome
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FIXED_BYTES: Final = 8 * 1024 * 1024
 """Memory that any input may take: buffers of a fixed size, tables made at first use."""

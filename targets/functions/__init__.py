@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from fuzzfarm.targets.functions.reference.faults import FAULTS
-from fuzzfarm.targets.kinds import Check, Fuzz, Machine, Property, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import Check, Fuzz, Machine, Property, Subject, Suite, Target
 
 ME: Final = "fuzzfarm.targets.functions"
 PARTS: Final = (

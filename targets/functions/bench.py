@@ -13,7 +13,6 @@ from typing import Any, Final
 
 import wasmtime
 
-from fuzzfarm.targets import busy
 from fuzzfarm.targets.functions import stress
 from fuzzfarm.targets.functions.embedded import Embedded
 from fuzzfarm.targets.functions.guests import guest
@@ -21,6 +20,7 @@ from fuzzfarm.targets.functions.reference.host import SIGNATURES, Host
 from fuzzfarm.targets.functions.reference.model import SERVICE
 from fuzzfarm.targets.functions.reference.sandbox import Sandbox
 from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.toolkit import machine_load
 
 TOGETHER: Final = 110
 MEETING_S: Final = 30
@@ -52,7 +52,7 @@ class _Direct:
 
 
 def _times_ms(
-    baseline: busy.Baseline, rounds: int, *sides: Callable[[], object]
+    baseline: machine_load.Baseline, rounds: int, *sides: Callable[[], object]
 ) -> list[list[float]]:
     """Milliseconds of each side in each round; they take turns."""
     times: list[list[float]] = [[] for _ in sides]
@@ -66,7 +66,7 @@ def _times_ms(
 
 
 def _judged(
-    baseline: busy.Baseline, ours: list[float], direct: list[float], most_ms: float
+    baseline: machine_load.Baseline, ours: list[float], direct: list[float], most_ms: float
 ) -> tuple[bool, str]:
     high, median, least = (
         statistics.quantiles(ours, n=20)[-1],
@@ -86,7 +86,7 @@ def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
         stress.greet(runtime, 0, "b")
 
     direct, delete = _Direct(), functools.partial(runtime.ask, "DELETE", runtime.named("b"))
-    baseline = busy.Baseline()
+    baseline = machine_load.Baseline()
     ours, bare, _ = _times_ms(
         baseline, int(100 * scale), start, lambda: direct.call(direct.compile()), delete
     )
@@ -94,7 +94,7 @@ def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 
 def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
-    direct, baseline = _Direct(), busy.Baseline()
+    direct, baseline = _Direct(), machine_load.Baseline()
     with contextlib.closing(Embedded()) as inner:
         stress.deployed(inner, "a", "hello")
         function, database = inner.service.registry.get("a"), inner.service.database
@@ -119,7 +119,7 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
         for _ in range(each):
             stress.greet(runtime, client)
 
-    each, baseline = math.ceil(250 * scale), busy.Baseline()
+    each, baseline = math.ceil(250 * scale), machine_load.Baseline()
     baseline.sample()
     took_s = stress.crowd(4, work)
     rate = 4 * each / took_s
@@ -132,7 +132,7 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     """Each call ends only when all have begun: a runtime that queues them runs out of time."""
     runtime.rows("CREATE TABLE {t1} (v INT)")
-    baseline = busy.Baseline()
+    baseline = machine_load.Baseline()
     timeout_s = math.ceil(baseline.timeout_s(MEETING_S))
     runtime.silent_s = max(runtime.silent_s, timeout_s + 10)
     stress.deployed(runtime, "b", "waiter", timeout_s=timeout_s, memory_mb=16)

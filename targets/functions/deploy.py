@@ -7,10 +7,10 @@ import hashlib
 import zlib
 from typing import Final
 
-from fuzzfarm.targets import landmarks
-from fuzzfarm.targets.errors import ServerGoneError
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.support.errors import ServerGoneError
+from fuzzfarm.targets.toolkit import custom_coverage
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.load import verdict
 from fuzzfarm.targets.wasm.module import HEADER
 
@@ -24,7 +24,7 @@ def check(data: bytes, runtime: Runtime) -> None:
     expected = verdict(data)
     try:
         response = runtime.deploy("a", data, config={"timeout_s": 1, "memory_mb": 16})
-        landmarks.reach(response.status, expected if isinstance(expected, str) else "")
+        custom_coverage.reach(response.status, expected if isinstance(expected, str) else "")
         if isinstance(expected, str) or (expected is None and response.status != 201):
             response.expect(400, f"deploy: an invalid module ({expected or 'of a proposal'})")
             runtime.invoke("a").expect(404, "deploy: a call of what was refused")

@@ -15,7 +15,7 @@ from fuzzfarm.targets.functions.reference.invoker import Surroundings
 from fuzzfarm.targets.functions.reference.sandbox import Sandbox
 from fuzzfarm.targets.functions.reference.service import Service
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder
 
 BEGIN_S: Final = 1_800_000_010
 FUEL_PER_S: Final = 200_000

@@ -12,12 +12,13 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-from fuzzfarm.targets import attached, faults, liveness
-from fuzzfarm.targets.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.process import ServerProcess, listens, python_variables
+from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.toolkit import faults, liveness
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import ServerProcess, listens, python_variables
 
 
 class Remote(Runtime):
@@ -101,11 +102,9 @@ def _is_readable(connection: http.client.HTTPConnection, milliseconds: int) -> b
 
 def at_address(address: str) -> Remote:
     """The runtime of the user's at `host:port`. FarmError unless it takes the farm's tokens."""
-    entry = attached.at(address, "functions")
+    entry = attached_servers.at(address, "functions")
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
-    where = (
-        f'${tokens.KEY}, or in the variable that password = "…" of [{attached.TABLE}.NAME] names'
-    )
+    where = f'${tokens.KEY}, or in the variable that password = "…" of [{attached_servers.TABLE}.NAME] names'
     if not key:
         raise FarmError(f"the runtime at {address} needs tokens: put its key in {where}")
     with contextlib.closing(Remote(address, key)) as runtime:

@@ -16,11 +16,11 @@ from typing import Any, Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import drawing
 from fuzzfarm.targets.functions.runtime import Response, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.rows import QUERIES, STEPS, TABLES
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CANARY: Final = "canary"
 USERS: Final = ("alice", "alice", "alice", SERVICE, None, "c%", "x' OR 'a'='a", "CANARY")

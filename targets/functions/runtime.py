@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.tokens import SERVICE, token
-from fuzzfarm.targets.kinds import Running
-from fuzzfarm.targets.leftovers import worker_tag
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.kinds import Running
+from fuzzfarm.targets.toolkit.leftovers import worker_tag
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ROOT: Final = "/functions/v1/"
 NAMES: Final = ("a", "b", "c", "sql", "extra")

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MARK: Final = "***REDACTED***"
 PIECE: Final = 8

@@ -17,7 +17,6 @@ from typing import Final
 
 from prometheus_client import generate_latest
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.reference.faults import FAULTS
 from fuzzfarm.targets.functions.reference.invoker import Surroundings
@@ -26,7 +25,8 @@ from fuzzfarm.targets.functions.reference.sandbox import STACK_BYTES, TICK_S, Sa
 from fuzzfarm.targets.functions.reference.service import Service
 from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
-from fuzzfarm.targets.world.process import allow_many_files
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.world.process import allow_many_files
 
 _FORWARD: Final = re.compile(r"/clock/([0-9]{1,8})")
 

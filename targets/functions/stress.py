@@ -9,12 +9,12 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.targets import busy, scenario
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.process import allow_many_files
-from fuzzfarm.targets.world.threads import at_once
+from fuzzfarm.targets.toolkit import machine_load, scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import allow_many_files
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 Scenario = Callable[[Runtime, float], tuple[bool, str]]
 """Function from a runtime and a scale to whether the threshold was kept, and the figures. It raises
@@ -25,7 +25,7 @@ def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str
     """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
     name, scale = scenario.read(data, scenarios, largest=3.0)
     with subject.served() as runtime, runtime.case():
-        runtime.silent_s = math.ceil(busy.Baseline().timeout_s(Runtime.silent_s))
+        runtime.silent_s = math.ceil(machine_load.Baseline().timeout_s(Runtime.silent_s))
         deployed(runtime, "a", "hello")
         is_kept, told = scenarios[name](runtime, scale)
     if not is_kept:
@@ -81,7 +81,7 @@ def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     deployed(runtime, "b", "loop", timeout_s=2)
-    baseline = busy.Baseline()
+    baseline = machine_load.Baseline()
     baseline.sample()
     began_s = time.monotonic()
     status = runtime.invoke("b").status

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
-from fuzzfarm.targets.kinds import Fuzz, Machine, Subject, Suite, Target
-from fuzzfarm.targets.permissions import Permissions
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 ME: Final = "fuzzfarm.targets.gossip"
 

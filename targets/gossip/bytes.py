@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.gossip.subjects import Implementation
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:

@@ -9,8 +9,8 @@ from __future__ import annotations
 import struct
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 POINTER: Final = 0xC000
 """Mask of the two high bits that mark a pointer; its other 14 bits are an offset in bytes."""

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
-from fuzzfarm.targets import busy, scenario
 from fuzzfarm.targets.gossip.subjects import Implementation
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.apart import real_world
-from fuzzfarm.targets.world.hosts import STEP_S, Host, World
-from fuzzfarm.targets.world.real import RealWorld
+from fuzzfarm.targets.toolkit import machine_load, scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hosts import STEP_S, Host, World
+from fuzzfarm.targets.toolkit.world.namespaces import real_world
+from fuzzfarm.targets.toolkit.world.real_sockets import RealWorld
 
 MARKS: Final = (0.5, 0.9)
 """Parts of a cluster whose times are told, beside that of the whole."""
@@ -88,7 +88,10 @@ class Cluster:
         self, what: str, holds: Callable[[], bool], limit_s: float
     ) -> float | None:
         """Return the seconds until something holds, or None if the load does not explain them."""
-        began_s, deadline = self.world.loop.time(), busy.Deadline(limit_s, f"{what} went on")
+        began_s, deadline = (
+            self.world.loop.time(),
+            machine_load.Deadline(limit_s, f"{what} went on"),
+        )
         while not holds():
             if deadline.is_over(self.world.loop.time() - began_s):
                 return None

@@ -10,7 +10,7 @@ from typing import Any, Final
 from fuzzfarm.targets.gossip.reference.node import Node, Settings
 from fuzzfarm.targets.gossip.reference.state import Member, State
 from fuzzfarm.targets.gossip.reference.wire import decode, sealed
-from fuzzfarm.targets.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.hosts import Host
 
 GRACE_S: Final = 60.0
 """Virtual seconds for which nodes remember deletions, so that runs see what comes behind that."""

@@ -13,7 +13,6 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets import landmarks, resource
 from fuzzfarm.targets.kv import culprits, dialog, repertoire
 from fuzzfarm.targets.kv.choices import Choice, choices, keys_of
 from fuzzfarm.targets.kv.commands import Command
@@ -27,8 +26,9 @@ from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Hung, Line, Refusal, Reply, encode
 from fuzzfarm.targets.kv.values import FEW
-from fuzzfarm.targets.leftovers import cleaning
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import custom_coverage, resource
+from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 AGAIN: Final = 2
 """Number of times that a difference has to show again."""
@@ -176,7 +176,7 @@ class Match:
             found = self._of_step(said, heard, right, queue)
             options = repertoire.current().options(said.command).keys() & said.step.words
             for option in (b"", *options):
-                landmarks.reach(name, option, kind(heard.reply), bool(heard.reply))
+                custom_coverage.reach(name, option, kind(heard.reply), bool(heard.reply))
             if found == EXCUSED or (found == SAME and heard.closed):
                 return None  # from here on they hold, or know, different things
             told = queue if name == "EXEC" else [said]

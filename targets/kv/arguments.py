@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, some
 from fuzzfarm.targets.kv import values
 from fuzzfarm.targets.kv.commands import NOT_SENT, Argument, Command
 from fuzzfarm.targets.kv.repertoire import Repertoire
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 OPTION: Final = 0.3
 """Share of commands in which an optional argument is there."""

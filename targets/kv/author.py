@@ -7,14 +7,14 @@ import random
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, from_random, some
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.kv import dialog, repertoire, values
 from fuzzfarm.targets.kv.arguments import Stream, Writer
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
 from fuzzfarm.targets.kv.repertoire import LEAST, Repertoire
 from fuzzfarm.targets.kv.stocks import Lines, stock
+from fuzzfarm.targets.toolkit.drawing import Draw, from_random, some
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MOST_STEPS: Final = 24
 THEMES: Final = (

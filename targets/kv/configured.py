@@ -7,7 +7,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.targets.kv.reference.configuration import SCHEMA, ConfigurationError, read
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy

@@ -17,7 +17,7 @@ from fuzzfarm.targets.kv.headroom import MIB
 from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.sendable import Said
 from fuzzfarm.targets.kv.values import NAMES
-from fuzzfarm.targets.remarks import remark
+from fuzzfarm.targets.toolkit.remarks import remark
 
 MAX_BYTES: Final = 16 * MIB
 """Memory budget of one dialog."""

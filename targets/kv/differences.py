@@ -6,13 +6,13 @@ import re
 from collections.abc import Container, Sequence
 from typing import Final
 
-from fuzzfarm.targets.exemptions import Exemption, declare
 from fuzzfarm.targets.kv import repertoire
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import Terms, named
 from fuzzfarm.targets.kv.dialog import Step, life_ms
 from fuzzfarm.targets.kv.sendable import Said
 from fuzzfarm.targets.kv.talk import Refusal, Reply
+from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 
 ANY_ORDER: Final = b"nondeterministic_output_order"
 PAIRS: Final = frozenset({"HGETALL"})

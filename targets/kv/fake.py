@@ -19,7 +19,7 @@ from typing import Any, Final
 from fuzzfarm.targets.kv.play import Connection, Server
 from fuzzfarm.targets.kv.servers import HOST, Private, Process
 from fuzzfarm.targets.kv.talk import KINDS, Closed, Line, Refusal, Reply, encode
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 WISHES: Final = {"server_type": "redis", "server_version": (7, 2), "version": (7,)}
 """Version that a fake is told to be, as far as the release can be told."""

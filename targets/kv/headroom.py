@@ -11,7 +11,7 @@ import math
 import re
 from typing import Final
 
-from fuzzfarm.targets.attached import TABLE
+from fuzzfarm.targets.discovery.attached_servers import TABLE
 from fuzzfarm.targets.kv.commands import Ask
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.leftovers import is_abandoned, worker_tag
+from fuzzfarm.targets.toolkit.leftovers import is_abandoned, worker_tag
 
 OWN: Final = b"fuzzfarm:"
 """Start of the prefixes of all workers."""

@@ -17,13 +17,13 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.embedded import now_ms
 from fuzzfarm.targets.kv.reference.configuration import ConfigurationError, read
 from fuzzfarm.targets.kv.reference.session import Session, Tenants, encode
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.talk import Reply
 from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.toolkit import faults
 
 HIGH_BYTES: Final = 1 << 20
 """Replies that wait for a client before no more of its commands are read."""

@@ -10,15 +10,15 @@ import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.kv import commands, repertoire
 from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Refusal, Talk
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.process import KILLED, ServerProcess, StartError
-from fuzzfarm.targets.world.stuck import FROZEN, Patience, Undecided, disturbed
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
+from fuzzfarm.targets.toolkit.world.process import KILLED, ServerProcess, StartError
 
 HOST: Final = "127.0.0.1"
 PLAIN: Final = (

@@ -10,17 +10,18 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.targets import attached, liveness
-from fuzzfarm.targets.attached import TABLE, Attached
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.attached_servers import TABLE, Attached
 from fuzzfarm.targets.kv import headroom, markers
 from fuzzfarm.targets.kv.headroom import Headroom, optional
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
-from fuzzfarm.targets.remarks import remark, told
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.remarks import remark, told
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
 SCAN_COUNT: Final = 1000
@@ -82,7 +83,7 @@ class Shared(Speakers):
         host, _, port = address.rpartition(":")
         self.address = host.strip("[]"), int(port)
         self.name = address
-        self._entry = attached.at(address, "kv") or Attached(address, "kv", address)
+        self._entry = attached_servers.at(address, "kv") or Attached(address, "kv", address)
         self._unreported: Headroom | None = None
         """Headroom of a server that does not report it. Any other is asked before each input."""
         self.last_input: bytes | None = None

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.kv import values
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 Lines = list[tuple[bytes, ...]]
 """Commands, each as its words."""

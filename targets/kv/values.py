@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 KEYS: Final[Mapping[str, tuple[bytes, ...]]] = {
     "string": (b"s", b"s", b"s2"),

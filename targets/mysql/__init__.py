@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 GRAMMAR = "fuzzfarm.targets.mysql.grammar:GRAMMAR"
 CLIENTS = ("reference", "pymysql", "mysql-connector-python", "aiomysql", "asyncmy")

@@ -8,7 +8,6 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from fuzzfarm.targets.memory_loop import MemoryLoop
 from fuzzfarm.targets.mysql import meaning
 from fuzzfarm.targets.mysql.answers import Answer
 from fuzzfarm.targets.mysql.clients import PACKET_BYTES, Results, known, quiet
@@ -20,6 +19,7 @@ from fuzzfarm.targets.mysql.memory import sessions
 from fuzzfarm.targets.mysql.parameters import SETS
 from fuzzfarm.targets.mysql.server import Server
 from fuzzfarm.targets.mysql.user import PASSWORD, user
+from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

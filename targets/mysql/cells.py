@@ -6,8 +6,8 @@ import dataclasses
 import struct
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.mysql.reference.packets import write_string
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 BINARY: Final = 63
 _CHARSETS: Final = (45, 8, 33, 63, 255, 28, 0, 11, 13, 224)

@@ -7,7 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.mysql.classified import by_contract
 from fuzzfarm.targets.mysql.implementation import Implementation
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")
 """Statements that sqlparse and the contract both claim to know: one word first, nothing nested."""

@@ -14,7 +14,6 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.memory import MemorySocket
 from fuzzfarm.targets.mysql import classified, meaning
 from fuzzfarm.targets.mysql.answers import Answer
 from fuzzfarm.targets.mysql.dialog import Dialog, Options
@@ -24,6 +23,7 @@ from fuzzfarm.targets.mysql.memory import reference as own_client
 from fuzzfarm.targets.mysql.memory import sessions
 from fuzzfarm.targets.mysql.server import Server
 from fuzzfarm.targets.mysql.user import PASSWORD, user
+from fuzzfarm.targets.toolkit.memory_network import MemorySocket
 
 PACKET_BYTES: Final = (1 << 24) + (1 << 20)
 """One packet of the biggest length: Python's buffered reader takes memory for all that is asked."""

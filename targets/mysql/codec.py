@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.mysql.reference import handshake, packets
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _WIDTHS = {0xFC: 2, 0xFD: 3, 0xFE: 8}
 _number = int.from_bytes  # Python binds a method of a class anew at each call

@@ -17,7 +17,7 @@ from fuzzfarm.targets.mysql.memory.polite import Packets
 from fuzzfarm.targets.mysql.mimic.server import Heard, Rows, Server
 from fuzzfarm.targets.mysql.mimic.talks import DEPRECATE_EOF, Talk, Turn, draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, read_length, text_means
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CUTS: Final = (1, 2, 3, 4, 5, 7, 16, 64, 1000)
 MOST_PIECES: Final = 400

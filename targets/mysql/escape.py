@@ -30,7 +30,7 @@ from fuzzfarm.targets.mysql.literals.expected import (
 from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral, skip_blanks
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
 from fuzzfarm.targets.mysql.memory.polite import Polite
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHORT_BYTES: Final = 80
 CONTAINERS: Final = (list, tuple, set, frozenset, dict)

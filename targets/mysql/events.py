@@ -22,7 +22,7 @@ from fuzzfarm.targets.mysql.binlog.columns import Column
 from fuzzfarm.targets.mysql.binlog.events import Event, draw_event, packed
 from fuzzfarm.targets.mysql.binlog.replication import Reader, Setting
 from fuzzfarm.targets.mysql.binlog.tables import Table, draw_table
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MISSING: Final = object()
 

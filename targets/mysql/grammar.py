@@ -11,9 +11,6 @@ import struct
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import drawing, vocabulary
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.mysql import cells
 from fuzzfarm.targets.mysql.dialog import (
     GROWTH,
@@ -26,6 +23,9 @@ from fuzzfarm.targets.mysql.dialog import (
 )
 from fuzzfarm.targets.mysql.reference.packets import write_integer, write_string
 from fuzzfarm.targets.mysql.server import FAST, greeting
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 Record = tuple[bytes, int]
 """Payload and fourth byte."""

@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.mysql.binlog.choices import Choices
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SERVERS: Final = (
     "57b70f4e-20d3-11e5-a393-4a63946f7eac",

@@ -6,12 +6,12 @@ import dataclasses
 import zlib
 from typing import Final
 
-from fuzzfarm.targets import resource
 from fuzzfarm.targets.mysql import codec, parameters
 from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog
 from fuzzfarm.targets.mysql.expected import keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PEAK: Final = resource.Bound(fixed=1 << 20, per_byte=400)
 """Bytes in use at once: a column or row of a few bytes becomes Python objects."""

@@ -18,8 +18,8 @@ from typing import Final
 from fuzzfarm.targets.mysql.implementation import Implementation
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
 from fuzzfarm.targets.mysql.memory.script import Script, Scripted, read
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PASSWORD: Final = "Correct-Horse-77"
 SECRET: Final = b"canary: a file of the client's own"

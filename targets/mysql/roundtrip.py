@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql.parameters import SETS
 from fuzzfarm.targets.mysql.reference import handshake, packets, statements
 from fuzzfarm.targets.mysql.server import CHALLENGE, QUERY, QUERY_ATTRIBUTES
 from fuzzfarm.targets.mysql.user import PASSWORD, user
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")

@@ -17,7 +17,7 @@ from fuzzfarm.targets.mysql.memory.polite import Packets, packet
 from fuzzfarm.targets.mysql.mimic.questions import OPEN, Question, Row, draw_questions
 from fuzzfarm.targets.mysql.mimic.server import Asked, Reached, Server
 from fuzzfarm.targets.mysql.mimic.talks import PLUGIN_AUTH, PROTOCOL_41, SECURE_CONNECTION
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 USER: Final = "someone"
 NOT_KNOWN: Final = (1193, 1235)

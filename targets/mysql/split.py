@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog
 from fuzzfarm.targets.mysql.expected import keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_BYTEWISE: Final = 2048
 """Longer inputs are not fed byte by byte."""

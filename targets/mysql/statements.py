@@ -6,9 +6,9 @@ import random
 import re
 from typing import Final
 
-from fuzzfarm.targets import drawing, vocabulary
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 _FIRST: Final = (
     *("SELECT", "SHOW", "EXPLAIN", "DESCRIBE", "DESC", "BEGIN", "START", "COMMIT", "ROLLBACK"),

@@ -5,8 +5,8 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fuzz, Machine, Property, Subject, Suite, Target
 from fuzzfarm.targets.mysql_proxy.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Suite, Target
 
 ME: Final = "fuzzfarm.targets.mysql_proxy"
 OWN: Final = ("reference",)

@@ -11,7 +11,7 @@ from typing import ClassVar, Final, TypeVar, cast
 from fuzzfarm.targets.mysql.reference import results
 from fuzzfarm.targets.mysql.reference.results import ResultSet, Row, ServerError
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 T = TypeVar("T")
 MOST_CUTS: Final = 40

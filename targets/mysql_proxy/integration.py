@@ -6,8 +6,6 @@ import asyncio
 import time
 from typing import Final
 
-from fuzzfarm.targets import busy, remarks, scenario
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.mysql.reference.packets import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.reference.statements import write_execute
 from fuzzfarm.targets.mysql_proxy import line as wire
@@ -15,8 +13,10 @@ from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session.clients import Clients
 from fuzzfarm.targets.mysql_proxy.session.statements import SERVER
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit import machine_load, remarks, scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 POOL: Final = 5
 NO_SPLIT: Final = "left out: this proxy does not promise to read from a replica"
@@ -77,7 +77,7 @@ async def _split(rig: Rig, _scale: float) -> str:
         took_s = time.monotonic() - began_s
         if not sticks and rig.stand.now_s is None and took_s >= window_s:
             figures = f"a read came {took_s:.2f} s after the write (window {window_s:g} s)"
-            busy.Baseline().excuse(took_s - slept_s, window_s - slept_s, figures)
+            machine_load.Baseline().excuse(took_s - slept_s, window_s - slept_s, figures)
         _require(sticks, otherwise)
 
     await client.rows(f"INSERT INTO {table} VALUES (4, @@server_id)")

@@ -17,8 +17,8 @@ from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
 from fuzzfarm.targets.mysql_proxy.reference.digests import digest
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.reference import Normalizer
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _KINDS: Final = {
     "SELECT a FROM t WHERE b = TEXT": "reads",

@@ -8,16 +8,16 @@ import os
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Running
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Client, give_way
 from fuzzfarm.targets.mysql_proxy.stands import Stand
 from fuzzfarm.targets.mysql_proxy.tables import Tables
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Running
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
 LOOKS: Final = 20

@@ -7,11 +7,11 @@ import asyncio
 import contextlib
 import os
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql_proxy.line import HOST, Login
 from fuzzfarm.targets.mysql_proxy.reference.faults import FAULTS
 from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
+from fuzzfarm.targets.toolkit import faults
 
 
 def main() -> None:

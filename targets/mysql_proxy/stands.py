@@ -9,17 +9,22 @@ import sys
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import descriptors
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, backends
 from fuzzfarm.targets.mysql_proxy.client import Client, give_way
 from fuzzfarm.targets.mysql_proxy.line import HOST, UTF8, Address, Login, dial
 from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
-from fuzzfarm.targets.requirements import program
-from fuzzfarm.targets.world.process import ServerProcess, StartError, listens, python_variables
-from fuzzfarm.targets.world.stuck import DISTURBED, Undecided
+from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.world.hang_detection import DISTURBED, Undecided
+from fuzzfarm.targets.toolkit.world.process import (
+    ServerProcess,
+    StartError,
+    listens,
+    python_variables,
+)
 
 _HAPROXY: Final = """global
   maxconn 200

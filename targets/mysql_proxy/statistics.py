@@ -14,11 +14,11 @@ from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
-from fuzzfarm.targets import busy, scenario
 from fuzzfarm.targets.mysql_proxy.reference.digests import digest
 from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.threads import at_once
+from fuzzfarm.targets.toolkit import machine_load, scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 RATE: Final = 100_000
 """Digests in a CPU second, at least."""
@@ -98,7 +98,7 @@ def _speed(scale: float) -> str:
     rate = len(texts) / _cpu_s(texts)
     told = f"{rate:,.0f} a CPU second, of {len(texts):,} statements that all differ"
     if rate < RATE:
-        busy.Baseline().excuse_cpu(RATE / rate, told)
+        machine_load.Baseline().excuse_cpu(RATE / rate, told)
         raise Violation("statistics: digests are too slow", told)
     return told
 
@@ -110,7 +110,7 @@ def _linear(scale: float) -> str:
     )
     told = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
     if ratio > 4:
-        busy.Baseline().excuse_cpu(ratio / 4, told)
+        machine_load.Baseline().excuse_cpu(ratio / 4, told)
         raise Violation("statistics: time grows faster than the text", told)
     return told
 

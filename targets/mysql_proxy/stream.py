@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
 from fuzzfarm.targets.mysql_proxy.tap import LATE_S, Mishap, Way
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 POOL: Final = 2
 SMALL: Final = (0, 1, 250, 251, 4000)

@@ -8,13 +8,14 @@ from typing import Final
 import pymysql
 from pymysql.constants import CR
 
-from fuzzfarm.targets import attached, liveness
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.line import Address, Login
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.stands import Haproxy, Place, Reference, Stand
-from fuzzfarm.targets.patterns import parse
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import liveness
 
 _LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
 """Error codes of a client that reaches no server."""
@@ -32,11 +33,11 @@ def haproxy() -> Rig:
 
 def at_address(address: str) -> Rig:
     """The proxy at `host:port`. FarmError unless the project says what is behind it."""
-    entry = attached.at(address, "mysql_proxy")
+    entry = attached_servers.at(address, "mysql_proxy")
     if entry is None or not (entry.primary and entry.user and entry.schema):
         raise FarmError(
             f"the proxy at {address} needs a login and a server to compare with: write "
-            f'[{attached.TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
+            f'[{attached_servers.TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
             'primary = "127.0.0.1:3306", schema, user, and password = "VARIABLE"'
         )
     _Theirs(entry, was_up=False)
@@ -46,7 +47,7 @@ def at_address(address: str) -> Rig:
 class _Theirs(Stand):
     """A proxy of the user's. FarmError when it, or a server behind it, lets nobody in."""
 
-    def __init__(self, entry: attached.Attached, *, was_up: bool) -> None:
+    def __init__(self, entry: attached_servers.Attached, *, was_up: bool) -> None:
         """`was_up` means that the job has reached the servers, so a lost one is gone."""
         self._was_up = was_up
         proxy, primary, *replicas = map(_address, (entry.address, entry.primary, *entry.replicas))
@@ -75,7 +76,7 @@ class _Theirs(Stand):
                 raise liveness.gone(server, error, Client.last_command) from None
             raise FarmError(
                 f"{server} does not let {login.user} in: {error.args[-1]}; "
-                f"start it, or correct [{attached.TABLE}.NAME]"
+                f"start it, or correct [{attached_servers.TABLE}.NAME]"
             ) from None
 
 

@@ -8,10 +8,10 @@ import itertools
 import secrets
 from typing import Final
 
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy.client import Client
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 LOCKED: Final = 1205
 """Code of the error for a lock that was waited for in vain."""

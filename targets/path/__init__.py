@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 GRAMMAR: Final = "fuzzfarm.targets.path.grammar:GRAMMAR"
 RULED: Final = ("reference", "cherrypy")

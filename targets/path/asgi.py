@@ -7,10 +7,10 @@ import urllib.parse
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from fuzzfarm.targets.memory import Loop
 from fuzzfarm.targets.path.answer import NOTHING, REFUSED, Answer
 from fuzzfarm.targets.path.log import Log
 from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.toolkit.memory_network import Loop
 
 App = Callable[[Any, Any, Any], Awaitable[None]]
 

@@ -11,12 +11,12 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.markup import injected
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.site import MARKS, PREFIX, WITNESS, system_marks
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PLACES: Final = {
     b"S1": "beside the root",

@@ -11,12 +11,12 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import drawing, vocabulary
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.path import mounted
 from fuzzfarm.targets.path import spellings as words
 from fuzzfarm.targets.path.tokens import tokens
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_PIECES: Final = 64
 ATTEMPTS: Final = 5

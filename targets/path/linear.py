@@ -13,10 +13,10 @@ import itertools
 import re
 from typing import Final
 
-from fuzzfarm.targets import growth, resource
-from fuzzfarm.targets.growth import Growth
 from fuzzfarm.targets.path.request import parse
 from fuzzfarm.targets.path.server import Server
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.growth import Growth
 
 LIMIT_BYTES: Final = 32768
 """As long as servers let the head of a request become."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import urllib.parse
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.request import Request, parse
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import LINKS, ORDINARY
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, server: Server) -> None:

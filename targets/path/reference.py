@@ -16,9 +16,9 @@ import re
 import stat
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.toolkit import faults
 
 PAGES: Final = {
     b"/_farm/health": b"healthy\n",

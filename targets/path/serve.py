@@ -11,12 +11,12 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path import conditions, facts, ranges
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.ordinary import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_LINKS: Final = 64
 MAX_HOPS: Final = 3

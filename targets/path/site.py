@@ -25,7 +25,7 @@ import socket
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder
 
 PREFIX: Final = "fuzzfarm-path-"
 STAMP_S: Final = 1704067200

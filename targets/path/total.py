@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.vitals import KilledError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 REFUSALS: Final = frozenset({501, 505})
 """Server errors that say what the client did: a method or a version that nobody knows."""

@@ -6,9 +6,9 @@ import contextlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets import remarks
-from fuzzfarm.targets.errors import ServerGoneError
 from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.support.errors import ServerGoneError
+from fuzzfarm.targets.toolkit import remarks
 
 TIMED_OUT: Final = "no end within the time"
 CLOSED: Final = "the connection is closed without an answer"

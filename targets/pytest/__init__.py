@@ -1,6 +1,6 @@
 """Your own Hypothesis tests, as pytest collects them; `fuzz run --pytest tests/test_x.py`."""
 
-from fuzzfarm.targets.kinds import Subject, Target, Tests
+from fuzzfarm.targets.toolkit.kinds import Subject, Target, Tests
 
 TARGET = Target(
     subjects={

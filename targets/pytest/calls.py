@@ -14,7 +14,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.unpatched import Patches
+from fuzzfarm.targets.support.unpatched import Patches
 
 _MAX_LINKS: Final = 50
 _INTERNAL: Final = ("hypothesis.core", "hypothesis.strategies._internal.strategies")

@@ -14,7 +14,7 @@ import tomllib
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.saved import text_of
+from fuzzfarm.targets.support.text_encoding import text_of
 
 _TOOLS: Final = frozenset(
     ("fuzzfarm", "atheris", "hypothesis", "pytest", "_pytest", "pluggy", "py")

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from fuzzfarm.targets import hypotheses
+from fuzzfarm.targets.toolkit import hypothesis_tests
 
 _END = b"\0"
 _INNER = "\x1f"
@@ -49,4 +49,4 @@ def choices_of(data: bytes) -> Sequence[Any] | None:
 def pieces(data: bytes) -> list[bytes]:
     """The test's id and each choice, for a minimizer; they join to `data`."""
     name, end, choices = data.partition(_END)
-    return [name + end, *hypotheses.pieces(choices)] if choices else [data]
+    return [name + end, *hypothesis_tests.pieces(choices)] if choices else [data]

@@ -15,12 +15,12 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets import unpatched
-from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.pytest.calls import Body, Calls, Interceptor
 from fuzzfarm.targets.pytest.detect import Detector, imports_hypothesis, is_decorated
 from fuzzfarm.targets.pytest.distribution import own_modules
 from fuzzfarm.targets.pytest.watcher import Ended, Watcher, first_line, keep_quiet
+from fuzzfarm.targets.support import unpatched
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 _ALWAYS: Final = (
     *("--capture=no", "--maxfail=0", "-p", "no:randomly"),

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.pytest.calls import Calls, Interceptor
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 _QUIET: Final = {"numprocesses": 0, "dist": "no", "no_cov": True, "timeout": 0, "reruns": 0}
 """Options of plugins (xdist, cov, timeout, rerunfailures) that would take over how tests run."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Subject, Suite, Target
-from fuzzfarm.targets.permissions import Permissions
+from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 ME: Final = "fuzzfarm.targets.release"
 BUILDS: Final = Permissions(

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import sys
 
-from fuzzfarm.targets import streams
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.build import SCENARIOS, check
 from fuzzfarm.targets.release.project import project
+from fuzzfarm.targets.support import output_streams
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def main() -> int:
@@ -32,5 +32,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    streams.install()
+    output_streams.install()
     sys.exit(main())

@@ -15,15 +15,15 @@ import tempfile
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release import advisories
 from fuzzfarm.targets.release.installed import installed, one_python
 from fuzzfarm.targets.release.licences import is_allowed, licence
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
 from fuzzfarm.targets.release.steps import LIMIT_S, run
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FAMOUS: Final = "jinja2==2.4.1"
 """A release with holes that every source of vulnerabilities knows, or it has no data."""

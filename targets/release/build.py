@@ -11,12 +11,12 @@ import shutil
 import sys
 from typing import Final
 
-from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.release.installed import installed, one_python, packages, pythons
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
 from fuzzfarm.targets.release.steps import run
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.uv_program import find_uv
 
 LISTER: Final = "cyclonedx-bom>=5,<8"
 """Requirement of the program that writes an SBOM."""

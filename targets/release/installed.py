@@ -10,10 +10,10 @@ from collections.abc import Sequence
 
 from packaging.specifiers import SpecifierSet
 
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import run
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.uv_program import find_uv
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -10,10 +10,10 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.errors import FarmError, one_line
-from fuzzfarm.targets.own_folder import own_folder
-from fuzzfarm.targets.saved import text_of
-from fuzzfarm.targets.tables import read
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.support.text_encoding import text_of
 
 T = TypeVar("T")
 FILES: Final = "FUZZ_FILES"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.release.project import Project
+from fuzzfarm.targets.support.errors import FarmError
 
 Scenario = Callable[[Project], str]
 """Function that plays a scenario, and returns its figures."""

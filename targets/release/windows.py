@@ -8,9 +8,9 @@ import zipfile
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PE32_PLUS: Final = 0x20B
 X86_64: Final = 0x8664

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 MAX_SIZE_BYTES = 64 * 1024
 GRAMMAR = "fuzzfarm.targets.resp.stream:GRAMMAR"

@@ -9,11 +9,11 @@ from __future__ import annotations
 import random as randomness
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw, FromBytes
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.resp.catalogue import CATALOGUE
 from fuzzfarm.targets.resp.catalogue.exchange import Command
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw, FromBytes
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 NAMES: Final = tuple(CATALOGUE)
 MAX_BYTES: Final = 160

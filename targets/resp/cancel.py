@@ -13,9 +13,9 @@ import dataclasses
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_STEPS: Final = 6
 """Commands of one input."""

@@ -6,11 +6,11 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.differences import not_a_command
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.scan import is_broken, scan
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERY_BYTE_UP_TO = 256
 """Bytes of the longest input that is also fed byte by byte; parsers that start again take long."""

@@ -12,9 +12,9 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.exemptions import Exemption, declare
 from fuzzfarm.targets.resp.implementation import Implementation
 from fuzzfarm.targets.resp.scan import Token, Unit
+from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 
 REDIS2: Final = frozenset({"redis-py", "redis-py-async"})
 REDIS3: Final = frozenset({"redis-py-resp3", "redis-py-async-resp3"})

@@ -7,12 +7,12 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import subjects, wrapped
 from fuzzfarm.targets.resp.differences import comparable, repeated_keys
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.scan import Unit, scan
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ADAPTERS: Final[dict[str, Callable[[], Implementation]]] = {
     "reference": subjects.reference,

@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.resp.frames import Frame, Integer, ProtocolError
 from fuzzfarm.targets.resp.reference import CONTRACT, ERROR, INTEGER, SIMPLE, Decoder, Limits
+from fuzzfarm.targets.toolkit import faults
 
 
 def decoder() -> type[Decoder]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import struct
 from typing import Final
 
-from fuzzfarm.targets.drawing import FromBytes
 from fuzzfarm.targets.resp.frames import (
     NULL,
     Array,
@@ -23,6 +22,7 @@ from fuzzfarm.targets.resp.frames import (
     Simple,
     Verbatim,
 )
+from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 MAX_FRAMES: Final = 128
 """Frames of one input, those inside others too."""

@@ -7,9 +7,9 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Final, Protocol
 
-from fuzzfarm.targets.exemptions import Exemption, declare
 from fuzzfarm.targets.resp.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.reference import Limits
+from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 
 _RESP3: Final = re.compile(rb"[_,#(!=%~>|]")
 

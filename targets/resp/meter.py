@@ -10,10 +10,10 @@ import itertools
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets import resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.implementation import Implementation, run
 from fuzzfarm.targets.resp.scan import Unit
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PUMPED_BYTES: Final = 8192
 """Size that frames are repeated to."""

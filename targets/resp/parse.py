@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets import resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.meter import require_linear, require_small
 from fuzzfarm.targets.resp.reference import CONTRACT
 from fuzzfarm.targets.resp.scan import Unit, scan
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_ERROR_TEXT = 256
 """Characters of the longest error text that is fit to be sent to a peer."""

@@ -11,8 +11,8 @@ import importlib
 import socket
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.frames import Array, Bulk, encode
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MOST_BYTES: Final = 200
 """Bytes of an input that are sent: its seeds are those of parsers, and some are long."""

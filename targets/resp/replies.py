@@ -15,11 +15,11 @@ import dataclasses
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import asked
 from fuzzfarm.targets.resp.catalogue.exchange import Exchange, leaves, older
 from fuzzfarm.targets.resp.clients import Clients, Way
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Push, Simple, encode
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 WAYS: Final = (Way(2), Way(3), Way(None), Way(2, unified=True), Way(3, unified=True))
 PAIRS: Final = (

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.generate import generate
 from fuzzfarm.targets.resp.implementation import Implementation, modes, run
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import zlib
 from collections.abc import Callable
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp.frames import (
     NULL,
     Array,
@@ -21,6 +20,7 @@ from fuzzfarm.targets.resp.frames import (
 )
 from fuzzfarm.targets.resp.implementation import Implementation
 from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Serve = Callable[[bytes], bytes]
 Wanted = bytes | type[Error] | None

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.resp.grammar import AGGREGATES, FRAMES, KINDS, LENGTHS, PAYLOADS, mutate
 from fuzzfarm.targets.resp.tokens import tokens
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_DEPTH: Final = 5
 BROKEN: Final = 0.06

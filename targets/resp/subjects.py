@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterable
 from types import ModuleType
 from typing import Any, Final
 
-from fuzzfarm.targets.memory import MemorySocket, Peer, Script
 from fuzzfarm.targets.resp import faulty
 from fuzzfarm.targets.resp.differences import CLAIMS
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError, encode
@@ -23,6 +22,7 @@ from fuzzfarm.targets.resp.reference import CONTRACT
 from fuzzfarm.targets.resp.serving import Connection
 from fuzzfarm.targets.resp.tcp import tcp_server
 from fuzzfarm.targets.resp.values import to_frame
+from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer, Script
 
 REDIS_MERGES: Final = frozenset({"simple as bulk", "error without text"})
 """redis-py hands over bytes for lines and bulks alike, and errors by class, without their code."""

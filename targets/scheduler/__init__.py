@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Machine, Property, Subject, Target
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import Machine, Property, Subject, Target
 
 ME: Final = "fuzzfarm.targets.scheduler"
 QUESTIONS: Final = f"{ME}.cron.questions:strategy"

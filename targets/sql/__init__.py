@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fault, Fuzz, Inputs, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Inputs, Subject, Target
 
 GRAMMAR: Final = "fuzzfarm.targets.sql.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.grammar:BRIEF"

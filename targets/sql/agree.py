@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.facts import facts
 from fuzzfarm.targets.sql.implementation import Implementation, read
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:

@@ -13,10 +13,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.sql.groupings import alternatives
 from fuzzfarm.targets.sql.notation import read
 from fuzzfarm.targets.sql.productions import BLANK, Lexical, Match, Node, Productions
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 _SCOPES: Final = ("simple", "inner", "derived_select", "with_select")
 _SECTIONS: Final[Mapping[str, str]] = {

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Implementation, read
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SLACK: Final = 16
 REPEATED_CHARACTERS: Final = 1024

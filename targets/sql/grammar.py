@@ -12,15 +12,15 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.targets import drawing, vocabulary
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.sql import groupings, phrases
 from fuzzfarm.targets.sql.implementation import MAX_CHOICES, SEPARATOR, divide, write
 from fuzzfarm.targets.sql.linear import MARKED
 from fuzzfarm.targets.sql.queries import condition, expression, query
 from fuzzfarm.targets.sql.scan import is_plain, scan
 from fuzzfarm.targets.sql.statements import routine, script
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_TOKENS: Final = 400
 """Tokens that one mutation looks at; what follows is kept as it is."""

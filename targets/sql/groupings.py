@@ -7,9 +7,9 @@ import importlib.resources
 import re
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.sql.notation import read
 from fuzzfarm.targets.sql.productions import Lexical, Match, Node, Productions
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 OPERATION: Final = 5
 """Number of the operation of sqlparse that knows their groups."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Implementation, read
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:

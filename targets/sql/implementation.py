@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.targets.drawing import FromBytes
+from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 SEPARATOR: Final = b"\0"
 MAX_CHOICES: Final = 16

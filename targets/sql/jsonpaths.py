@@ -7,13 +7,13 @@ import random as randomness
 import re
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.sql.dialects import DIALECTS
 from fuzzfarm.targets.sql.implementation import divide, write
 from fuzzfarm.targets.sql.notation import read
 from fuzzfarm.targets.sql.productions import Lexical, Productions
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 _KEYS: Final = ("'a'", '"a"', "'k 1'", '"k.1"', "'k]'", "''", "'$'", "'*'", "'1'")
 _LEXIS: Final = {

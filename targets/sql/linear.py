@@ -13,10 +13,6 @@ import zlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets import growth, resource
-from fuzzfarm.targets.cpu_time import Run
-from fuzzfarm.targets.growth import Growth
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation, read
 from fuzzfarm.targets.sql.scan import (
     COMMENT,
@@ -28,6 +24,10 @@ from fuzzfarm.targets.sql.scan import (
     TEXT,
     scan,
 )
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.cpu_time import Run
+from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 LIMIT_BYTES: Final = 64 * 1024
 PARTS: Final = (1, 2, 3, 4, 6, 10)

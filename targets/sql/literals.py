@@ -9,10 +9,10 @@ import zlib
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Implementation, read
 from fuzzfarm.targets.sql.scan import Piece
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 WORDS: Final = ("zqvjx", "wkzpq", "xjqwz", "qzkvw")
 """What stands in the literals that are put in; the first that the text does not hold is taken."""

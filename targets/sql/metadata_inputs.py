@@ -5,12 +5,12 @@ from __future__ import annotations
 import random as randomness
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.sql import answers, sqlglot_inputs
 from fuzzfarm.targets.sql.dialects import grammar
 from fuzzfarm.targets.sql.implementation import write
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 NAMES: Final = ("", "", "", "mysql", "postgres", "sqlite", "tsql", "spark")
 CHANGES: Final = (sqlglot_inputs.broken, sqlglot_inputs.followed, sqlglot_inputs.followed)

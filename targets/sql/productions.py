@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 START: Final = "statement"
 MAX_TEXT: Final = 1500

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.sql import phrases
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 DEPTHS: Final = (0, 0, 1, 1, 2)
 """Levels of expressions and queries inside others: mostly few, as long texts are slow to read."""

@@ -15,7 +15,7 @@ from typing import Any, Final
 from sqlparse import tokens
 from sqlparse.lexer import Lexer
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 LABEL_BYTES: Final = 64
 """Longest label of a metric; a longer digest is cut so that it fits with its ellipsis."""

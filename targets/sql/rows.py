@@ -10,13 +10,13 @@ import sqlite3
 import weakref
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.sql.implementation import divide, write
 from fuzzfarm.targets.sql.notation import read
 from fuzzfarm.targets.sql.productions import Lexical, Productions
 from fuzzfarm.targets.sql.sqlglot_inputs import tokens
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 STEPS: Final = 200_000
 """Instructions of SQLite that one query may take; longer ones are not compared."""

@@ -13,10 +13,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.answers import answers
 from fuzzfarm.targets.sql.dialects import grammar
 from fuzzfarm.targets.sql.implementation import Choices, Facts, Implementation, Operation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ATTRIBUTES: Final = (
     *("tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases"),

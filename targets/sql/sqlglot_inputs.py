@@ -6,12 +6,12 @@ import random as randomness
 import re
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import SEPARATOR, divide
 from fuzzfarm.targets.sql.productions import Productions
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 TOKEN: Final = re.compile(
     r"\s+|/\*.*?\*/|--[^\n]*|'(?:[^'\\]|\\.|'')*'?|\"[^\"]*\"?|`[^`]*`?|\w+|.", re.DOTALL

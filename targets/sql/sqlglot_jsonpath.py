@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.dialects import DIALECTS
 from fuzzfarm.targets.sql.implementation import Choices, Implementation
 from fuzzfarm.targets.sql.jsonpaths import PATHS
 from fuzzfarm.targets.sql.sqlglot_parse import Sqlglot
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def sqlglot_jsonpath() -> Implementation:

@@ -9,10 +9,10 @@ import sqlite3
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation
 from fuzzfarm.targets.sql.rows import QUERIES, SCHEMA, Database
 from fuzzfarm.targets.sql.sqlglot_parse import Sqlglot, reason
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 RULES: Final = ("optimize", "qualify", "simplify", "normalize", "unnest_subqueries")
 ADDING: Final = frozenset(("tsql", "fabric"))

@@ -14,11 +14,11 @@ import unicodedata
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.dialects import BACKSLASHES, DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation
 from fuzzfarm.targets.sql.productions import Match
 from fuzzfarm.targets.sql.sqlglot_trees import COMMENT, lost_names, regrouped
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNWRITTEN: Final = re.compile(r"(?:Unsupported expression type |class '[\w.]+\.)(\w+)")
 _MISSING: Final = re.compile(r"'(\w+)' missing for <class '[\w.]+\.(\w+)'>")

@@ -17,11 +17,11 @@ from typing import Any, Final
 import sqlparse
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.room import little_room
 from fuzzfarm.targets.sql.scan import Piece
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Options = dict[str, Any]
 

@@ -12,10 +12,10 @@ from typing import Any, Final
 import sqlparse
 from sqlparse import tokens
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.groupings import match as match_statement
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.productions import Match
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLASSES: Final[Mapping[str, str]] = {
     **{"identifier_list": "IdentifierList", "ordered_list": "IdentifierList"},

@@ -15,7 +15,6 @@ import sqlparse
 from sqlparse import lexer, tokens
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.groupings import match
 from fuzzfarm.targets.sql.implementation import Choices, Knowing, Operation
 from fuzzfarm.targets.sql.room import little_room
@@ -23,6 +22,7 @@ from fuzzfarm.targets.sql.scan import OPERATOR, WORD, Piece, is_plain, scan
 from fuzzfarm.targets.sql.sqlparse_format import format_, misuse
 from fuzzfarm.targets.sql.sqlparse_groups import groups
 from fuzzfarm.targets.sql.sqlparse_split import is_certain, split
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ROOM: Final = 150
 """Frames that parsing may take: sqlparse allows 100 levels of nesting, for which it needs 113."""

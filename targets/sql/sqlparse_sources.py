@@ -18,9 +18,9 @@ import sqlparse
 from sqlparse import cli
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.own_folder import own_folder
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, divide, read
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ENCODINGS: Final = ("utf-8", "latin-1", "cp1251", "gbk", "utf-16")
 OPTIONS: Final[dict[str, dict[str, Any]]] = {

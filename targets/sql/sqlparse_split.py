@@ -10,11 +10,11 @@ from typing import Any
 import sqlparse
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.scan import is_plain
 from fuzzfarm.targets.sql.splitting import Part, meaning, statements
 from fuzzfarm.targets.sql.sqlparse_format import ink
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 @functools.cache

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.sql import groupings, phrases
 from fuzzfarm.targets.sql.queries import (
     case,
@@ -18,6 +17,7 @@ from fuzzfarm.targets.sql.queries import (
     row,
     update,
 )
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def script(draw: Draw) -> str:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Choices, Implementation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def reference() -> Implementation:

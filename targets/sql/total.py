@@ -6,10 +6,10 @@ import re
 import zlib
 from typing import Final
 
-from fuzzfarm.targets import growth, resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, divide, read
 from fuzzfarm.targets.sql.scan import is_blank
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 DEAR_BYTES: Final = 600
 """Longer texts count as dear, and so do those of much of the same."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Machine, Subject, Suite, Target
 from fuzzfarm.targets.sqlite_cluster.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import Machine, Subject, Suite, Target
 
 ME: Final = "fuzzfarm.targets.sqlite_cluster"
 THRESHOLDS: Final = {

@@ -20,13 +20,13 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.gossip.reference.node import Settings
 from fuzzfarm.targets.sqlite_cluster.endpoint import Session
 from fuzzfarm.targets.sqlite_cluster.member import LOG, Machine, Member
 from fuzzfarm.targets.sqlite_cluster.queries import Queries
 from fuzzfarm.targets.sqlite_cluster.reference import node
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import faults
 
 MYSQL_PORT: Final = 3306
 

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.targets import liveness, remarks
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Replies
+from fuzzfarm.targets.toolkit import liveness, remarks
 
 
 class Fragile:

@@ -6,10 +6,10 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.targets import attached
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
 
 STAGING = '[tool.fuzzfarm.servers.staging]\ntarget = "kv"\naddress = "127.0.0.1:6400"\n'
 
@@ -24,9 +24,9 @@ def test_a_server_is_selected_by_its_name(project: pathlib.Path) -> None:
     project.write_text(STAGING + 'database = 3\npassword = "NOT_SET_ANYWHERE"\n')
     (item,) = select(["kv:agree@staging"], discover())
     assert item.name == "kv:agree@tcp://127.0.0.1:6400"
-    entry = attached.at("127.0.0.1:6400", "kv")
+    entry = attached_servers.at("127.0.0.1:6400", "kv")
     assert entry is not None
-    assert (entry.database, attached.at("127.0.0.1:6400", "path")) == (3, None)
+    assert (entry.database, attached_servers.at("127.0.0.1:6400", "path")) == (3, None)
     with pytest.raises(FarmError, match="NOT_SET_ANYWHERE, which is not set"):
         entry.secret()
 
@@ -35,8 +35,12 @@ def test_a_server_is_selected_by_its_name(project: pathlib.Path) -> None:
 def test_every_spelling_of_an_address_has_its_settings(project: pathlib.Path, written: str) -> None:
     project.write_text(STAGING.replace("127.0.0.1:6400", written) + "database = 3\n")
     for address in ("127.0.0.1:6400", "localhost:6400", "[::1]:6400"):
-        assert attached.at(address, "kv").database == 3
-    assert attached.at("127.0.0.2:6400", "kv") is attached.at("127.0.0.1:6401", "kv") is None
+        assert attached_servers.at(address, "kv").database == 3
+    assert (
+        attached_servers.at("127.0.0.2:6400", "kv")
+        is attached_servers.at("127.0.0.1:6401", "kv")
+        is None
+    )
 
 
 def test_a_server_never_gets_the_database_of_another_entry(project: pathlib.Path) -> None:
@@ -52,7 +56,7 @@ def test_a_password_written_in_place_of_its_variable_is_not_repeated(
 ) -> None:
     project.write_text(f"{STAGING}password = {value}\n")
     with pytest.raises(FarmError, match="environment variable") as caught:
-        attached.entries()["staging"].secret()
+        attached_servers.entries()["staging"].secret()
     assert "24711" not in str(caught.value)
 
 

@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 from hypothesis import settings, stateful
 
-from fuzzfarm.targets import awaiting, event_loop
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import awaiting, event_loop
 
 
 class Interrupted(BaseException):

@@ -5,14 +5,15 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets import path, remarks
-from fuzzfarm.targets.errors import FarmError, ServerGoneError
+from fuzzfarm.targets import path
 from fuzzfarm.targets.functions import deploy, remote
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path import contain, linear, total, vitals
 from fuzzfarm.targets.path.servers import tcp
 from fuzzfarm.targets.path.servers.attached import server_at
+from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.tests.broken_servers import starter
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CHECKS = pytest.mark.parametrize("check", [contain.check, linear.check])
 

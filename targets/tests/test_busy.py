@@ -12,10 +12,10 @@ import types
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets import busy
-from fuzzfarm.targets.busy import Baseline, Deadline, Load, MachineBusyError
 from fuzzfarm.targets.mysql_proxy import statistics
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.machine_load import Baseline, Deadline, Load, MachineBusyError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 IDLE, CROWDED = Load(1.05, 0.001), Load(3.0, 0.01)
 SPIN = """
@@ -29,9 +29,9 @@ while time.monotonic() < end:
 SUITE = """
 import os
 
-from fuzzfarm.targets import busy
-from fuzzfarm.targets.kinds import Subject, Suite, Target
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import machine_load as busy
+from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 TARGET = Target(
     subjects={"own": Subject("fuzz_targets.timed:own", "ours")},
@@ -57,7 +57,7 @@ def under(monkeypatch):
 
     def set_loads(*loads: Load) -> None:
         seen = itertools.chain(loads, itertools.repeat(loads[-1]))
-        monkeypatch.setattr(busy, "probe", lambda _: next(seen))
+        monkeypatch.setattr(machine_load, "probe", lambda _: next(seen))
 
     return set_loads
 
@@ -97,9 +97,9 @@ def test_a_deadline_is_extended_only_under_load(under) -> None:
 
 def test_no_extension_is_endless(under) -> None:
     under(Load(100.0))
-    assert Baseline().timeout_s(30) == 30 + busy.MOST_EXTRA_S
+    assert Baseline().timeout_s(30) == 30 + machine_load.MOST_EXTRA_S
     with pytest.raises(MachineBusyError):
-        Deadline(30, "nobody led").is_over(31 + busy.MOST_EXTRA_S)
+        Deadline(30, "nobody led").is_over(31 + machine_load.MOST_EXTRA_S)
 
 
 @pytest.mark.parametrize(
@@ -130,8 +130,8 @@ def test_the_throughput_of_a_runtime(under, monkeypatch, load, took_s, error) ->
 
 def test_work_of_child_processes_is_no_load(monkeypatch) -> None:
     used_s = itertools.count(0, 1000)
-    monkeypatch.setattr(busy, "_descendants", lambda *_: [("server", next(used_s))])
-    assert busy.probe(0.01).slowdown == 1
+    monkeypatch.setattr(machine_load, "_descendants", lambda *_: [("server", next(used_s))])
+    assert machine_load.probe(0.01).slowdown == 1
 
 
 def test_a_probe_sees_a_process_on_its_core(monkeypatch) -> None:
@@ -141,14 +141,14 @@ def test_a_probe_sees_a_process_on_its_core(monkeypatch) -> None:
     with subprocess.Popen(command, stdout=subprocess.PIPE) as loop:
         try:
             loop.stdout.readline()
-            before = dict(busy._descendants(os.getpid(), core))[str(loop.pid)]
-            with monkeypatch.context() as foreign, busy._pinned(core):
-                foreign.setattr(busy, "_descendants", lambda *_: ())
-                load = busy.probe(0.3)
-            after = dict(busy._descendants(os.getpid(), core))[str(loop.pid)]
+            before = dict(machine_load._descendants(os.getpid(), core))[str(loop.pid)]
+            with monkeypatch.context() as foreign, machine_load._pinned(core):
+                foreign.setattr(machine_load, "_descendants", lambda *_: ())
+                load = machine_load.probe(0.3)
+            after = dict(machine_load._descendants(os.getpid(), core))[str(loop.pid)]
         finally:
             loop.kill()
-    assert load.slowdown >= busy.QUIET
+    assert load.slowdown >= machine_load.QUIET
     assert load.stall_s > 0
     assert after > before
 

@@ -12,9 +12,10 @@ import types
 import pytest
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import contract, dictionaries, growth, registry
-from fuzzfarm.targets.kinds import Fuzz, Property, Subject, Target
-from fuzzfarm.targets.registry import Found
+from fuzzfarm.targets.discovery import contract, registry
+from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.toolkit import dictionaries, growth
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
 KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
 

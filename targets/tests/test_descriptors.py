@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.targets import descriptors
+from fuzzfarm.targets.support import descriptors
 
 
 @pytest.fixture(autouse=True, params=[(), ("memfd_create", "pidfd_open")])

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import find, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def build(draw: Draw) -> bytes:

@@ -4,9 +4,9 @@ import random
 
 from hypothesis import find
 
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
-from fuzzfarm.targets.kinds import Fuzz, Inputs, Subject, inputs_of
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject, inputs_of
 
 
 def _sentence(draw: Draw) -> bytes:

@@ -10,8 +10,8 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets import growth, resource
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 QUOTED = re.compile(rb'"(?:[^"]|\\.)*"')
 TWINS = re.compile(rb"(a|a)*b")

@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets import old_names
+from fuzzfarm.targets.support import old_names
 
 ROOT = pathlib.Path(old_names.__file__).parents[2]
-SERVE = "from fuzzfarm.targets import old_names; old_names.serve()\n"
+SERVE = "from fuzzfarm.targets.support import old_names; old_names.serve()\n"
 
 
 def run(folder: pathlib.Path, code: str, *before: pathlib.Path) -> str:
@@ -44,13 +44,15 @@ def test_a_module_has_both_names(farm: pathlib.Path, tmp_path: pathlib.Path) -> 
     code = """
 from targets.kinds import Target
 import targets.errors, targets.oracles
-import fuzzfarm.targets.kinds as kinds, fuzzfarm.targets.errors, fuzzfarm.targets.oracles
+import fuzzfarm.targets.toolkit.kinds as kinds, fuzzfarm.targets.support.errors, fuzzfarm.targets.toolkit.oracles
 assert Target is kinds.Target
-assert targets.errors is fuzzfarm.targets.errors
-assert targets.oracles is fuzzfarm.targets.oracles
+assert targets.errors is fuzzfarm.targets.support.errors
+assert targets.oracles is fuzzfarm.targets.toolkit.oracles
 print(kinds.__name__, kinds.__spec__.name)
 """
-    assert run(tmp_path, code, farm) == "fuzzfarm.targets.kinds fuzzfarm.targets.kinds"
+    assert (
+        run(tmp_path, code, farm) == "fuzzfarm.targets.toolkit.kinds fuzzfarm.targets.toolkit.kinds"
+    )
 
 
 @pytest.mark.parametrize("file", ["__init__.py", "mine.py"])
@@ -67,7 +69,7 @@ def test_somebody_elses_package_wins(
     assert (whose, where) == ("mine", [str(tmp_path / room)])
     if room == "targets":
         beside = "import targets.own; from targets.kinds import Target; print(Target.__module__)"
-        assert run(tmp_path, beside, farm) == "fuzzfarm.targets.kinds"
+        assert run(tmp_path, beside, farm) == "fuzzfarm.targets.toolkit.kinds"
 
 
 def test_what_nobody_has_is_missing(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:

@@ -10,12 +10,12 @@ import time
 
 import pytest
 
-from fuzzfarm.targets import own_folder as module
+from fuzzfarm.targets.support import temporary_folders as module
 
 PREFIX = "fuzzfarm-test-"
 MAKES = f"""
 import os, signal, sys
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder
 folder = own_folder({PREFIX!r})
 (folder / "inside").mkdir()
 print(folder, flush=True)
@@ -91,7 +91,7 @@ def test_a_sweep_removes_only_what_the_farm_made(temporary):
 
 HOSTILE = """
 import ctypes, os, sys
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support.temporary_folders import own_folder
 if os.geteuid() == 0:  # without its capabilities, root obeys permissions like any owner
     header = (ctypes.c_uint32 * 2)(0x20080522, 0)
     assert ctypes.CDLL(None).capset(header, (ctypes.c_uint32 * 6)()) == 0

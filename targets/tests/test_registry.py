@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets import registry
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.project import find_project
+from fuzzfarm.targets.discovery import registry
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.project import find_project
 
 TARGET = '''"""{summary}"""
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 TARGET = Target(
     subjects={{"sample": Subject(adapter="json:JSONDecoder", summary="a sample")}},
     checks={{"parse": Fuzz(check="json:loads", summary="a check")}},
@@ -144,10 +144,10 @@ BROKEN = {
     "exits": ("import sys\nsys.exit(3)\n", "SystemExit: 3", "__init__.py:2"),
     "syntax": ("x = (\n", "SyntaxError", "__init__.py:1"),
     "bare": ("", "defines no TARGET", "add TARGET"),
-    "wrong": ("TARGET = 3\n", "is a int", "fuzzfarm.targets.kinds.Target"),
+    "wrong": ("TARGET = 3\n", "is a int", "fuzzfarm.targets.toolkit.kinds.Target"),
     "absent": ("import nosuchmodule_q\n", "needs nosuchmodule_q", "pip install"),
     "empty": (
-        "from fuzzfarm.targets.kinds import Target\nTARGET = Target(subjects={}, checks={})\n",
+        "from fuzzfarm.targets.toolkit.kinds import Target\nTARGET = Target(subjects={}, checks={})\n",
         "has no subjects",
         "at least one",
     ),

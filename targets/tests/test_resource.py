@@ -10,7 +10,7 @@ import tracemalloc
 
 import pytest
 
-from fuzzfarm.targets import resource
+from fuzzfarm.targets.toolkit import resource
 
 
 def lines(count: int) -> int:
@@ -141,7 +141,7 @@ def test_a_pause_earns_no_measuring(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_the_time_that_was_worked_goes_on_in_a_fork() -> None:
-    code = """import os; from fuzzfarm.targets.resource import worked_s
+    code = """import os; from fuzzfarm.targets.toolkit.resource import worked_s
 before_s = worked_s()
 os.wait() if os.fork() else print(worked_s() >= before_s > 0)"""
     assert subprocess.check_output([sys.executable, "-c", code]) == b"True\n"

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.resp import cancel
 from fuzzfarm.targets.resp.asynchronous import redis_asyncio
 from fuzzfarm.targets.resp.cancel import AsyncClient
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SEEDS = discover().found["resp"].corpus / "cancel"
 

@@ -12,8 +12,6 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets import exemptions, resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import (
     chunks,
     differences,
@@ -28,6 +26,8 @@ from fuzzfarm.targets.resp.frames import encode
 from fuzzfarm.targets.resp.implementation import Decoder, Implementation, run
 from fuzzfarm.targets.resp.reference import CONTRACT
 from fuzzfarm.targets.tests import faulty_resp as faulty
+from fuzzfarm.targets.toolkit import deviations, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Check = Callable[[bytes, Implementation], None]
 
@@ -262,8 +262,8 @@ def test_every_declared_difference_fires() -> None:
     """None is declared in vain: each ends some comparison of seeds and mutations."""
     for package in ("redis", "hiredis", "fakeredis"):
         pytest.importorskip(package)
-    exemptions.fired.clear()
-    exemptions.declare((*differences.DIFFERENCES, differences.CLAIMS))
+    deviations.fired.clear()
+    deviations.declare((*differences.DIFFERENCES, differences.CLAIMS))
     names = ("reference", "redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis")
     made = [differential.ADAPTERS[name]() for name in (*names, "hiredis", "fakeredis")]
     for data in inputs(1500, seed=4):
@@ -271,9 +271,9 @@ def test_every_declared_difference_fires() -> None:
             # Findings of real subjects are not this test's business.
             with contextlib.suppress(Exception):
                 differential.check(data, subject)
-        if not exemptions.silent():
+        if not deviations.silent():
             break
-    assert exemptions.silent() == ()
+    assert deviations.silent() == ()
 
 
 def test_chunkings_are_a_function_of_the_input() -> None:

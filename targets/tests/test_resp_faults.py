@@ -6,10 +6,10 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets import faults, resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import TARGET, chunks, differential, parse, roundtrip, serve, subjects
 from fuzzfarm.targets.resp.implementation import Implementation
+from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Check = Callable[[bytes, Implementation], None]
 

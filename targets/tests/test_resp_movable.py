@@ -3,12 +3,12 @@
 import pytest
 
 from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import replies
 from fuzzfarm.targets.resp.catalogue.exchange import leaves, older
 from fuzzfarm.targets.resp.catalogue.movable import FORMS
 from fuzzfarm.targets.resp.clients import Clients
 from fuzzfarm.targets.resp.frames import Array
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def plain(frame):

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.resp import asked, replies, subjects
 from fuzzfarm.targets.resp.catalogue import CATALOGUE
 from fuzzfarm.targets.resp.catalogue.exchange import leaves, older, spelled
@@ -29,6 +28,7 @@ from fuzzfarm.targets.resp.frames import (
 from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.implementation import run
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SEEDS = sorted((pathlib.Path(__file__).parents[2] / "corpus/resp/replies").iterdir())
 HASH = b"%1\r\n$1\r\na\r\n$1\r\nb\r\n"

@@ -8,11 +8,11 @@ import types
 
 import pytest
 
-from fuzzfarm.targets import patterns, selection
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
-from fuzzfarm.targets.registry import Broken, Found, Registry, discover
-from fuzzfarm.targets.requirements import check_requirements, installed, line_of, require
+from fuzzfarm.targets.discovery import patterns, selection
+from fuzzfarm.targets.discovery.registry import Broken, Found, Registry, discover
+from fuzzfarm.targets.discovery.requirements import check_requirements, installed, line_of, require
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 
 def subject(package: str | None = None, *requires: str) -> Subject:

@@ -7,13 +7,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import drawing, twists
+from fuzzfarm.targets.toolkit import drawing, text_mutations
 
 
 @pytest.fixture(scope="module")
 def made():
     draw = drawing.from_random(random.Random(1))
-    return {twists.twisted(draw, rb'k = [12, "\u00ef"]', 20_000) for _ in range(20_000)}
+    return {text_mutations.twisted(draw, rb'k = [12, "\u00ef"]', 20_000) for _ in range(20_000)}
 
 
 @pytest.mark.parametrize(
@@ -29,4 +29,4 @@ def test_each_kind_comes(made, wanted):
 
 @given(st.binary(), st.from_regex(rb"[0-9k%( )\xff]*", fullmatch=True), st.integers(1, 60))
 def test_any_input_stays_within_its_limit(decisions, data, size):
-    assert len(twists.twisted(drawing.FromBytes(decisions), data, size)) <= size
+    assert len(text_mutations.twisted(drawing.FromBytes(decisions), data, size)) <= size

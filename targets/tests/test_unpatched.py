@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from fuzzfarm.targets import unpatched
+from fuzzfarm.targets.support import unpatched
 
 
 @pytest.fixture(autouse=True)

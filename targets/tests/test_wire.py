@@ -12,12 +12,12 @@ import threading
 
 import pytest
 
-from fuzzfarm.targets import remarks
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.wire.dialogs import Message, read, write
-from fuzzfarm.targets.wire.server import Server
-from fuzzfarm.targets.wire.source import Source
-from fuzzfarm.targets.world.stuck import LOOK_S, Patience
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.wire.dialogs import Message, read, write
+from fuzzfarm.targets.toolkit.wire.server import Server
+from fuzzfarm.targets.toolkit.wire.source import Source
+from fuzzfarm.targets.toolkit.world.hang_detection import LOOK_S, Patience
 
 GRAPHS = """
 import boofuzz

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 _EDGES: Final = (0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 33, 63, 64, 65, 127, 128, 255, 256)
 

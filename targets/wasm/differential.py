@@ -14,8 +14,8 @@ import zlib
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import blame, constants
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.engine import (

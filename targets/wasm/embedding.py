@@ -14,9 +14,9 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import differential
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.engine import Budget, Engine, Outcome, Refused, Unlinkable, same

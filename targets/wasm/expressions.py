@@ -6,7 +6,7 @@ import abc
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm import constants
 from fuzzfarm.targets.wasm.engine import HOST, REFUSED_LEVEL
 from fuzzfarm.targets.wasm.flat import BLOCK, BR, BR_IF, BR_TABLE, ELSE, END, IF, LOOP

@@ -6,9 +6,9 @@ import dataclasses
 import random as randomness
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.wasm import constants, generator, hostile, leb, proposals
 from fuzzfarm.targets.wasm.decoder import decode, sections
 from fuzzfarm.targets.wasm.encoder import encode, section

@@ -10,7 +10,7 @@ import dataclasses
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.module import PAGE_BYTES, Limits, Module, Signature, Table
 from fuzzfarm.targets.wasm.opcodes import CODES
 from fuzzfarm.targets.wasm.plan import CONST, DROP, GET, GLOBAL_SET, Code

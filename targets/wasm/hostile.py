@@ -5,8 +5,8 @@ from __future__ import annotations
 import random
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.flat import BR, BR_IF, END, LOOP
 from fuzzfarm.targets.wasm.module import (

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import (

@@ -12,8 +12,8 @@ import zlib
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets import resource
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.engine import HOST, Engine
 from fuzzfarm.targets.wasm.module import FUNCTION, MAGIC, Invalid, Unsupported

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm import leb
 from fuzzfarm.targets.wasm.decoder import sections
 from fuzzfarm.targets.wasm.encoder import section

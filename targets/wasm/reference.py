@@ -12,7 +12,7 @@ import hashlib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.wasm.decoder import decode, sections
 from fuzzfarm.targets.wasm.engine import (
     HOST,

@@ -15,9 +15,9 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replay_cases import replaying
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.masking import mask
-from fuzzfarm.targets.selection import Selected
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.bisect.search import Verdict
 
 CONTROLS = 3

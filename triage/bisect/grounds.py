@@ -17,10 +17,10 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import Registry
-from fuzzfarm.targets.selection import Selected, select
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.bisect.answer import shortened
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.course import Course, OutOfTime, follow

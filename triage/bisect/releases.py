@@ -13,8 +13,8 @@ from packaging.version import Version
 
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.jobs import indexes
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.uv_program import find_uv
 
 if TYPE_CHECKING:
     import httpx2

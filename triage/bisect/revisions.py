@@ -12,8 +12,8 @@ import shutil
 import subprocess
 from collections.abc import Iterator
 
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.own_folder import temporary_folder
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 GIT_TIMEOUT_S = 120.0
 _SAFE = tuple(

@@ -13,9 +13,9 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.patterns import parse
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.decisions import decide, without
 from fuzzfarm.triage.text import safe
 

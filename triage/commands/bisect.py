@@ -16,8 +16,8 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.bisect.answer import Answer
 from fuzzfarm.triage.bisect.course import Course
 from fuzzfarm.triage.bisect.grounds import Ground, of_checkout, of_package

@@ -12,7 +12,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.home import default_root, find_home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.explain import Side, explain, lines, to_json
 from fuzzfarm.triage.tracebacks.files import failure_in
 

@@ -11,8 +11,8 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damage
 from fuzzfarm.triage.export import junit, markdown, records, sarif
 from fuzzfarm.triage.export.closure import Library

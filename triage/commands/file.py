@@ -20,9 +20,9 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.kinds import spelled
-from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.kinds import spelled
 from fuzzfarm.triage import damage
 from fuzzfarm.triage.github import body, sensitive
 from fuzzfarm.triage.github.body import Told

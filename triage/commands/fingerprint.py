@@ -13,8 +13,8 @@ from fuzzfarm.harness.failures import server_output
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.tracebacks.doubts import doubt
 from fuzzfarm.triage.tracebacks.files import end

@@ -18,8 +18,8 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.entry import Budget, Refused
 from fuzzfarm.triage.importing.inputs import job_of
 from fuzzfarm.triage.importing.intake import Account, Intake

@@ -11,9 +11,9 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.patterns import parse
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.text import safe
 
 

@@ -12,8 +12,8 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.rulings import Rulings, Split
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.decisions import decide, without
 from fuzzfarm.triage.text import safe
 

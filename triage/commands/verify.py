@@ -14,8 +14,8 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs import replay_cases
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damage
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.verification import Verified, verify
@@ -70,7 +70,7 @@ def command(
 def _selections(crash: Crash) -> list[str | None]:
     """Selections of the crash: as it was found, and without the pin, which means what is installed
     now."""
-    from fuzzfarm.targets.requirements import installed
+    from fuzzfarm.targets.discovery.requirements import installed
 
     unpinned, _, version = crash.example.selection.partition("==")
     now = installed(crash.package) if version else None

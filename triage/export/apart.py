@@ -8,7 +8,7 @@ import textwrap
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.targets.kinds import Check
+from fuzzfarm.targets.toolkit.kinds import Check
 
 _ENDING: Final = frozenset({"SystemExit", "KeyboardInterrupt", "GeneratorExit"})
 """Exceptions that would end pytest."""

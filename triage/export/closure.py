@@ -11,7 +11,7 @@ import dataclasses
 import functools
 from collections.abc import Iterable
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export.pieces import Import, Module
 from fuzzfarm.triage.export.reach import Needs, Reach, mentioned
 from fuzzfarm.triage.export.shelf import Shelf

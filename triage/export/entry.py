@@ -11,8 +11,8 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.fingerprint import blamed
-from fuzzfarm.targets.patterns import parse
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.registry import Registry
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -7,8 +7,8 @@ import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
-from fuzzfarm.targets.escaping import for_markup
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.escaping import for_markup
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.text import literal, replay_command, safe
 

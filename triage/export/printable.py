@@ -8,7 +8,7 @@ import itertools
 import re
 import tokenize
 
-from fuzzfarm.targets.escaping import for_terminal
+from fuzzfarm.targets.support.escaping import for_terminal
 
 
 def python(source: str) -> str:

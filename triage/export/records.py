@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.harness.crashes.crash import Crash, to_json
-from fuzzfarm.targets.escaping import for_json
+from fuzzfarm.targets.support.escaping import for_json
 
 FORMAT: Final = 1
 """Version of the object around the crashes; each says the format of its own facts."""

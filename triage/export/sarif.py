@@ -14,8 +14,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.targets.escaping import for_json
-from fuzzfarm.targets.masking import mask
+from fuzzfarm.targets.support.escaping import for_json
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.export.entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
 

@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Callable
 from importlib.machinery import ModuleSpec
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export.pieces import Module, parse
 
 

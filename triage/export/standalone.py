@@ -20,20 +20,20 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.frames import EVENT_LOOP
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
-from fuzzfarm.targets import rows
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Fuzz, Subject, Suite, Wire
-from fuzzfarm.targets.masking import mask
-from fuzzfarm.targets.patterns import Pattern, parse
-from fuzzfarm.targets.registry import FARM, Found, Registry
-from fuzzfarm.targets.requirements import PROGRAM, installed
+from fuzzfarm.targets.discovery.patterns import Pattern, parse
+from fuzzfarm.targets.discovery.registry import FARM, Found, Registry
+from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Suite, Wire
 from fuzzfarm.triage.export import apart, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.pieces import Import, is_standard
 from fuzzfarm.triage.export.reach import below
 
-_METER = "fuzzfarm.targets.resource"
+_METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
@@ -57,7 +57,7 @@ class _Case:
     @property
     def is_row(self) -> bool:
         """Whether the crash needs earlier inputs."""
-        return len(rows.split(self.crash.data)) > 1
+        return len(input_sequences.split(self.crash.data)) > 1
 
 
 def pytest_file(crash: Crash, registry: Registry, library: Library | None = None) -> str:
@@ -76,7 +76,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     case = _case(crash, registry)
     wanted = (_start(case.check.check), _start(case.subject.adapter))
     closure = (library or Library()).closure(_roots(case), wanted)
-    *before, last = rows.split(crash.data)
+    *before, last = input_sequences.split(crash.data)
     constants = {"DATA": of_bytes(last)}
     if before:
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from fuzzfarm.harness.crashes.crash import Crash, Issue
 from fuzzfarm.harness.crashes.store import change
 from fuzzfarm.harness.home import Home
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body, marks, sensitive
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import (

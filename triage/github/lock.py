@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 
 from fuzzfarm.harness import locks
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
 @contextlib.contextmanager

@@ -16,7 +16,7 @@ from typing import TypeVar
 import github
 import requests
 
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.text import moment, safe
 
 FIRST_PAUSE_S = 0.5

@@ -8,8 +8,8 @@ import re
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import FarmError
 
 HARMLESS_SIGNALS = frozenset(
     {

@@ -21,7 +21,7 @@ from github.Label import Label
 from github.PaginatedList import PaginatedList
 from github.Repository import Repository
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.github.patience import Patience, Refused
 from fuzzfarm.triage.github.threads import DUPLICATE, LABEL, Comment, Thread

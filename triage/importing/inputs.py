@@ -11,8 +11,8 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.runs.reproduction import TRIES
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.importing.entry import Entry
 
 

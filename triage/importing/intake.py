@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, cr
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_cases import replaying
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.triage.importing import stored
 from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import Budget, Entry, Refused, RefusedError

@@ -8,7 +8,7 @@ import stat
 from collections.abc import Iterator
 
 from fuzzfarm.harness.runs.event_log import NAME as JOURNAL
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.archives import Unpacker, is_packed
 from fuzzfarm.triage.importing.entry import LINK, Entry, Refused
 from fuzzfarm.triage.importing.names import (

@@ -16,7 +16,7 @@ from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.runs.event_log import NAME as JOURNAL
 from fuzzfarm.harness.runs.masked_events import without_secrets
-from fuzzfarm.targets import masking
+from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 

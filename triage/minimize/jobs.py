@@ -19,10 +19,10 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
-from fuzzfarm.targets import dictionaries, rows
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.kinds import Check, OfBytes, Tests, Wire
-from fuzzfarm.targets.registry import load
+from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import dictionaries, input_sequences
+from fuzzfarm.targets.toolkit.kinds import Check, OfBytes, Tests, Wire
 from fuzzfarm.triage.minimize.clean import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.pool import Pool, Way
@@ -175,7 +175,7 @@ class _Work:
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
         # An outline costs an execution, which for a hang is its whole time limit.
         outline = None if last.failure.kind in ("hang", "death") else self._clean.outline
-        order = self._read(rows.split(data), outline)
+        order = self._read(input_sequences.split(data), outline)
         resume = self._options.resume
         if resume is not None and resume != data:
             self._holds(resume)
@@ -222,7 +222,9 @@ class _Work:
     def _reduce(self, search: Search, kind: str) -> bool:
         """Whether nothing can be made smaller any more. Leaves what holds in `_sure`."""
         want = dataclasses.replace(self._want, fingerprint=self._wanted)
-        alone = len(rows.split(self._sure)) > 1  # what others left behind would count as well
+        alone = (
+            len(input_sequences.split(self._sure)) > 1
+        )  # what others left behind would count as well
         for way in _ways(kind, want, self._check.timeout_s):
             if alone and not way.apart:
                 continue

@@ -30,7 +30,7 @@ from fuzzfarm.harness.protocol.batches import (
 )
 from fuzzfarm.harness.protocol.messages import Broke, Message, Other, Ready, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.problem import LOOKAHEAD, LOOKAHEAD_BYTES
 from fuzzfarm.triage.minimize.search import TimeIsUp
 

@@ -29,8 +29,8 @@ from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.own_folder import temporary_folder
-from fuzzfarm.targets.registry import Registry
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, minimize_job
 from fuzzfarm.triage.minimize.leaks import minimize_leak
 

@@ -72,7 +72,7 @@ version = "0.1"
 
 TARGET = '''"""Target fizzing: text is parsed."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

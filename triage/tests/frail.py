@@ -56,7 +56,7 @@ MENDED = """
 INIT = """
     '''A frail reader.'''
 
-    from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+    from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
     TARGET = Target(
         subjects={
@@ -96,7 +96,7 @@ SUBJECTS = """
 READ = """
     '''Check `read`.'''
 
-    from fuzzfarm.targets.oracles import Violation
+    from fuzzfarm.targets.toolkit.oracles import Violation
 
 
     def check(data, subject):
@@ -108,8 +108,8 @@ READ = """
 COST = """
     '''Check `cost`.'''
 
-    from fuzzfarm.targets import resource
-    from fuzzfarm.targets.oracles import Violation
+    from fuzzfarm.targets.toolkit import resource
+    from fuzzfarm.targets.toolkit.oracles import Violation
 
     def check(data, subject):
         if resource.due():
@@ -133,13 +133,16 @@ BARE = """
 KINDS = {
     "error": Failure("exception", "IndexError", "list index out of range"),
     "odd": Failure(
-        "oracle", "fuzzfarm.targets.oracles.Violation", "read: other bytes", "read: other bytes"
+        "oracle",
+        "fuzzfarm.targets.toolkit.oracles.Violation",
+        "read: other bytes",
+        "read: other bytes",
     ),
     "hang": Failure("hang", "fuzzfarm.harness.failures.failure.Hang"),
     "memory": Failure("memory", "MemoryError"),
     "death": Failure("death", "SIGSEGV"),
     "cost": Failure(
-        "oracle", "fuzzfarm.targets.oracles.Violation", "cost: many", "cost: too many lines"
+        "oracle", "fuzzfarm.targets.toolkit.oracles.Violation", "cost: many", "cost: too many lines"
     ),
 }
 

@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.replay_cases import Case
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 
 PROJECT = pathlib.Path(__file__).parent / "historic"
 """A user's project, whose targets test the packages below."""

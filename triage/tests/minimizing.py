@@ -12,7 +12,7 @@ import pytest
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.tests.farm import Example, write_project
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.minimize.jobs import Options, Result, Tell, minimize_job
 
 EXAMPLES = {

@@ -257,7 +257,7 @@ SPLITS = {
 }
 """Name of the target → its code."""
 TARGET = """
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={"frail": Subject(adapter="PKG.subject:make", summary="nothing")},

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.jobs import environments, indexes
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.kinds import Subject
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.kinds import Subject
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.tests import fizz
 

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.failures.fingerprint import fingerprint, former
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.names import is_input
 from fuzzfarm.triage.likeness import likenesses
 from fuzzfarm.triage.tracebacks.doubts import doubt

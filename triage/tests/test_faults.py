@@ -8,14 +8,14 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.tests.farm import Done, Farm
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.triage.faults import in_rounds
 from fuzzfarm.triage.minimize.jobs import Result
 
 INIT = '''
 """A reader of lengths, for tests."""
 
-from fuzzfarm.targets.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={
@@ -33,7 +33,7 @@ TARGET = Target(
 )
 '''
 REFERENCE = """
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 def make():
     greedy, silent = faults.on("greedy"), faults.on("silent")
@@ -46,7 +46,7 @@ def make():
     return read
 """
 CHECK = """
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 def check(data, subject):
     head, rest = subject(data)

@@ -206,7 +206,7 @@ def test_what_is_not_sure_is_not_filed_unless_it_is_named(desk: Desk) -> None:
 
 DEATH = Failure("death", "SIGSEGV", frames=(Frame("redis.native", "read", 3),))
 ESCAPE = Failure(
-    "oracle", "fuzzfarm.targets.oracles.Violation", about="root: a path escapes the root"
+    "oracle", "fuzzfarm.targets.toolkit.oracles.Violation", about="root: a path escapes the root"
 )
 BORDERS = [
     pytest.param({"failure": DEATH}, "died of SIGSEGV", id="native death"),

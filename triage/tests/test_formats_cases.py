@@ -14,7 +14,7 @@ from hypothesis.database import choices_to_bytes
 from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from fuzzfarm.harness.engines.choices.cases import Case, case_of, of_test
-from fuzzfarm.targets.kinds import Machine
+from fuzzfarm.targets.toolkit.kinds import Machine
 from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
 from fuzzfarm.triage.minimize.reducer import reduce
 from fuzzfarm.triage.minimize.search import Calling, Search

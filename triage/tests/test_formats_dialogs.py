@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.wire.dialogs import Dialog, Message, read, write
+from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message, read, write
 from fuzzfarm.triage.minimize.formats.calls import reduce_by
 from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 

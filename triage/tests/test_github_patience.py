@@ -10,7 +10,7 @@ import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.github.patience import Patience, Refused
 from fuzzfarm.triage.tests.github_server import TOKEN
 

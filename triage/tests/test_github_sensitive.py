@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.registry import Found, Registry, discover
+from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.tests.filing import sighting
 

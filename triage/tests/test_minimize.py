@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.minimize.jobs import Options, Progress, Result
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, minimized, project_of
 

@@ -14,7 +14,7 @@ import pytest
 from fuzzfarm.harness.protocol.batches import Want
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.pool import MAX_DEATHS, Pool, Way
 from fuzzfarm.triage.minimize.search import TimeIsUp
 

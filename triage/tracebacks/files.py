@@ -12,7 +12,7 @@ import zlib
 from collections.abc import Callable
 
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.saved import HEAD_BYTES, encoding_of, text_of
+from fuzzfarm.targets.support.text_encoding import HEAD_BYTES, encoding_of, text_of
 from fuzzfarm.triage.tracebacks.text import read
 
 MAX_BYTES = 8 * 1024 * 1024

@@ -55,7 +55,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     from fuzzfarm.harness.runs.corpora import reader_of
     from fuzzfarm.harness.runs.corpus_claims import Claims
     from fuzzfarm.harness.workers.corpus_backlog import FEW
-    from fuzzfarm.targets.registry import discover
+    from fuzzfarm.targets.discovery.registry import discover
 
     registry = discover()
     large = {key for key in local_corpus.keys(store) if len(local_corpus.files(store, key)) > FEW}

@@ -25,7 +25,7 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.corpus_backlog import Backlog, Item
 from fuzzfarm.harness.workers.lifecycle import BROKE
-from fuzzfarm.targets import resource
+from fuzzfarm.targets.toolkit import resource
 
 REACHED: Final = "reached.json"
 """File in the folder of the job with two numbers of features: of the needed inputs, and of all."""

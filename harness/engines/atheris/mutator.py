@@ -9,8 +9,8 @@ from typing import Any, Final, cast
 
 from fuzzfarm.harness.instrumentation import branch_counts
 from fuzzfarm.harness.workers.loading import Mutate
-from fuzzfarm.targets import drawing, twists, vocabulary
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
 
 TWISTED: Final = 6
 """Calls for each of `ways`, of which one gives a twisted input."""
@@ -66,7 +66,7 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
         way = seed % ways
         if seed % (ways * TWISTED) == 1:
             rng.seed(seed)
-            if (made := twists.twisted(draw, data, max_size)) != data and made:
+            if (made := text_mutations.twisted(draw, data, max_size)) != data and made:
                 return made
         if way == 0 or mutate is None:
             return cast(bytes, library.Mutate(data, max_size))

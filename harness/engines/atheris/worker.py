@@ -33,8 +33,8 @@ from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import dictionaries, exemptions, remarks, vocabulary
-from fuzzfarm.targets.kinds import Fuzz
+from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks, vocabulary
+from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
 Execute = Any  # a function whose __code__ the watch looks for
@@ -293,7 +293,7 @@ class Engine:
             sampled=self._incidence.sampled,
             seen=self._incidence.seen,
             singletons=self._incidence.singletons,
-            silent=exemptions.silent(),
+            silent=deviations.silent(),
             note=remarks.told(),
             is_blind=self._is_blind(),
             untested=remarks.untested_counts(),

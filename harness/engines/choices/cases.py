@@ -27,8 +27,8 @@ from fuzzfarm.harness.engines.choices.internals import (
 )
 from fuzzfarm.harness.engines.choices.outline import Outliner
 from fuzzfarm.harness.workers import uncaught_errors
-from fuzzfarm.targets import hypotheses
-from fuzzfarm.targets.kinds import Machine, Property
+from fuzzfarm.targets.toolkit import hypothesis_tests
+from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
 _STEP: Final = "execute:rule:"
 
@@ -157,4 +157,4 @@ def stored(data: ConjectureData) -> bytes:
 
 def case_of(check: Property | Machine, subject: object, where: str) -> Case:
     """The check as a test over `subject`. FarmError when what it names cannot be loaded."""
-    return of_test(hypotheses.test_of(check, subject, where, max_examples=1))
+    return of_test(hypothesis_tests.test_of(check, subject, where, max_examples=1))

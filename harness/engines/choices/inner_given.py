@@ -19,7 +19,7 @@ from fuzzfarm.harness.workers import confinement
 from fuzzfarm.targets.pytest.calls import Call
 from fuzzfarm.targets.pytest.suite import TestSuite
 from fuzzfarm.targets.pytest.watcher import Ended
-from fuzzfarm.targets.unpatched import Patches
+from fuzzfarm.targets.support.unpatched import Patches
 
 MAX_RUNS: Final = 4
 """Runs of the test in one turn. A failure that was raised to the test ends a run early."""

@@ -28,7 +28,7 @@ from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
 
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 ITEM: Final = calc_label_from_name("one more from many()")
 """Label of the span of one item of a list, set or dictionary, and of the choice that ends them."""

@@ -23,7 +23,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke
 from fuzzfarm.harness.workers.failure_recorder import Keeper, let_go
 from fuzzfarm.harness.workers.lifecycle import BROKE, refuse
-from fuzzfarm.targets import vocabulary
+from fuzzfarm.targets.toolkit import vocabulary
 
 SHRINK_S: Final = 3.0
 """CPU seconds for making the first example of a failure smaller."""

@@ -13,7 +13,7 @@ from fuzzfarm.targets.pytest.calls import Call
 from fuzzfarm.targets.pytest.stored import choices_of, label_of, test_of
 from fuzzfarm.targets.pytest.suite import TestSuite
 from fuzzfarm.targets.pytest.watcher import Ended
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 
 class OfSuite:

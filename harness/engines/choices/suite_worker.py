@@ -42,7 +42,7 @@ from fuzzfarm.targets.pytest.calls import Call
 from fuzzfarm.targets.pytest.stored import choices_of, label_of, stored, test_of
 from fuzzfarm.targets.pytest.suite import TestSuite
 from fuzzfarm.targets.pytest.watcher import Ended
-from fuzzfarm.targets.unpatched import unpatched
+from fuzzfarm.targets.support.unpatched import unpatched
 
 FIRST_S: Final = 0.05
 """Wall seconds of a test's first turn; each one lasts twice as long as the one before."""

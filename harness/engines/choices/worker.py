@@ -32,7 +32,7 @@ from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.failure_recorder import Keeper
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets import exemptions, remarks
+from fuzzfarm.targets.toolkit import deviations, remarks
 
 REPORT_S: Final = 0.5
 """Wall seconds between two progress messages."""
@@ -96,7 +96,7 @@ class Engine:
             sampled=explorer.rarity.sampled,
             seen=explorer.rarity.seen,
             singletons=explorer.rarity.singletons,
-            silent=exemptions.silent(),
+            silent=deviations.silent(),
             note="; ".join(filter(None, (self._search.warning, remarks.told()))),
             is_blind=is_blind and missing_coverage.expects_coverage(self._loaded.own),
             untested=remarks.untested_counts() | rejected,

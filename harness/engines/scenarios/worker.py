@@ -11,9 +11,9 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets import busy, remarks
-from fuzzfarm.targets.kinds import Suite
-from fuzzfarm.targets.registry import load
+from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.toolkit import machine_load, remarks
+from fuzzfarm.targets.toolkit.kinds import Suite
 
 
 class Engine:
@@ -52,8 +52,8 @@ class Engine:
         idle = False
         try:
             told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
-        except busy.MachineBusyError as error:
-            remarks.untested(busy.REASON)
+        except machine_load.MachineBusyError as error:
+            remarks.untested(machine_load.REASON)
             told, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()

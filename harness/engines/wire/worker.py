@@ -1,6 +1,6 @@
 """The engine of `Wire` checks: plays seeds, and then dialogs that boofuzz makes, one by one.
 
-boofuzz is in a process of its own (`fuzzfarm.targets.wire`), so its dialogs are made while the
+boofuzz is in a process of its own (`fuzzfarm.targets.toolkit.wire`), so its dialogs are made while the
 server is busy with those before.
 """
 
@@ -17,10 +17,10 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets import remarks
-from fuzzfarm.targets.kinds import Wire
-from fuzzfarm.targets.wire.dialogs import read
-from fuzzfarm.targets.wire.source import Source
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.kinds import Wire
+from fuzzfarm.targets.toolkit.wire.dialogs import read
+from fuzzfarm.targets.toolkit.wire.source import Source
 
 
 class Engine:

@@ -17,7 +17,7 @@ from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.choices import cases
 from fuzzfarm.reports.bench.choices.cases import Case, Plant
 from fuzzfarm.reports.bench.choices.referee import RESULT, Spec
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 
 OURS: Final = "ours"
 BESIDE: Final[dict[str, tuple[str, ...]]] = {

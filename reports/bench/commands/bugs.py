@@ -19,8 +19,8 @@ from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import judging
 from fuzzfarm.reports.bench.historic_bugs import Bug, bugs
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 OURS = "fuzzfarm"
 ONLY = "Ids, targets or series; '*' is all, which takes a day."

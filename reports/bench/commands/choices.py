@@ -19,7 +19,7 @@ from fuzzfarm.reports.bench.choices.planted import SIGN, planted
 from fuzzfarm.reports.bench.choices.race import OURS, RIVALS, Result
 from fuzzfarm.reports.bench.choices.referee import Spec
 from fuzzfarm.reports.bench.choices.verdicts import Row
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("choices")

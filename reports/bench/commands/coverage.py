@@ -23,8 +23,8 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
 from fuzzfarm.reports.bench.bugs_rivals import Attempt, run_rival
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
 
 OURS, PLAIN, SEEDED = "ours", "plain", "plain with our seeds"
 GOAL = 1.3

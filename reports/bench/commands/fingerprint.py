@@ -21,7 +21,7 @@ from fuzzfarm.reports.bench.fingerprints.labelled import (
     text_file,
 )
 from fuzzfarm.reports.bench.fingerprints.simple_rules import RULES
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.tracebacks.text import read
 
 GOAL = 0.93

@@ -10,7 +10,7 @@ import click
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.reports.bench import keepgoing
 from fuzzfarm.reports.bench.planted.parser import BUGS
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("keepgoing")

@@ -22,7 +22,7 @@ from fuzzfarm.reports.bench.minimize_ours import Ours, minimize
 from fuzzfarm.reports.bench.minimize_references import Reduced, ddmin, hypothesis, run
 from fuzzfarm.reports.bench.minimize_starts import start
 from fuzzfarm.reports.bench.minimize_truth import NAMES, shows
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 REFERENCE_S = 10.0
 """Wall seconds that each of the two references may take for one crash."""

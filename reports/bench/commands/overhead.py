@@ -9,7 +9,7 @@ import tempfile
 import click
 
 from fuzzfarm.reports.bench import overhead
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("overhead")

@@ -8,10 +8,10 @@ import time
 import click
 import pymysql
 
-from fuzzfarm.targets import requirements
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.mysql_proxy import stands
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, backends
+from fuzzfarm.targets.support.errors import MissingError
 
 
 @click.command("proxy")

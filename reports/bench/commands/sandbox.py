@@ -12,9 +12,9 @@ import click
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.reports.bench import overhead
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import Selected, select
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError
 
 GOAL = 0.97
 """Lowest accepted ratio of the speed in the sandbox to the speed without it."""

@@ -8,7 +8,7 @@ import tempfile
 import click
 
 from fuzzfarm.reports.bench import start
-from fuzzfarm.targets.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError
 
 USUAL = ("resp:parse", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
 

@@ -16,7 +16,7 @@ from fuzzfarm.reports.bench.choices.race import Result
 from fuzzfarm.reports.bench.choices.verdicts import Row
 from fuzzfarm.reports.bench.suites import race
 from fuzzfarm.reports.bench.suites.cases import CASES, SUITES, Case
-from fuzzfarm.targets.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SOONER = 5
 """Changes that ours is to find sooner."""

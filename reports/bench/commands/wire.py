@@ -10,9 +10,9 @@ import click
 
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.reports.bench import wire
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.requirements import is_met
-from fuzzfarm.targets.wire import BOOFUZZ, EXTRA
+from fuzzfarm.targets.discovery.requirements import is_met
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
 
 @click.command("wire")

@@ -18,7 +18,7 @@ from fuzzfarm.reports.bench.fingerprints import scene
 from fuzzfarm.reports.bench.fingerprints.labelled import LABELS, Sighting, save
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package
 from fuzzfarm.reports.bench.fingerprints.scene import LAYOUTS, Plan, make, read_routes
-from fuzzfarm.targets.errors import MissingError
+from fuzzfarm.targets.support.errors import MissingError
 
 TOOLS = ("pytest==8.4.2", "hypothesis==6.140.3")
 """What some drivers use."""

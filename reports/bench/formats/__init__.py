@@ -1,6 +1,6 @@
 """Checks whose speed is measured by `fuzz bench overhead`."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

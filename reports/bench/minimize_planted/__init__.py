@@ -1,6 +1,6 @@
 """Sixteen planted crashes of different shapes, for `fuzz bench minimize`."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 _TEXTS = "fuzzfarm.reports.bench.minimize_planted.texts"
 _RECORDS = "fuzzfarm.reports.bench.minimize_planted.records"

@@ -1,6 +1,6 @@
 """A parser with twelve planted bugs, for `fuzz bench keepgoing`."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

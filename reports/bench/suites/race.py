@@ -28,8 +28,8 @@ from fuzzfarm.harness.jobs import environments
 from fuzzfarm.reports.bench.choices.race import Result, change
 from fuzzfarm.reports.bench.suites.cases import Case, Suite
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.uv_program import find_uv
 
 OURS: Final = "ours"
 PYTEST: Final = "pytest"

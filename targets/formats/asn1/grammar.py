@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, some
 from fuzzfarm.targets.formats.grammar import framed
-from fuzzfarm.targets.grammar import Grammar, Tokens
+from fuzzfarm.targets.toolkit.drawing import Draw, some
+from fuzzfarm.targets.toolkit.grammar import Grammar, Tokens
 
 MAX_DEPTH: Final = 5
 _INTEGERS: Final = (

@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.asn1.grammar import GRAMMAR, payload
 from fuzzfarm.targets.formats.asn1.reader import Asn1Error, Element, first
 from fuzzfarm.targets.formats.asn1.values import Natives
@@ -20,6 +19,7 @@ from fuzzfarm.targets.formats.implementation import (
     Silent,
     refusal,
 )
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 _KNOWN: Final = frozenset(
     (1, 2, 3, 4, 5, 6, 10, 12, 16, 17, 18, 19, 20, 22, 23, 24, 26, 27, 28, 30)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw, some
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (
     *(

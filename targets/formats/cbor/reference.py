@@ -10,8 +10,8 @@ import math
 import struct
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.formats.cbor.model import UNDEFINED, CborError, Map, Simple, Tag
+from fuzzfarm.targets.toolkit import faults
 
 _NEED: Final = (1, 2, 4, 8)
 _CONSTANTS: Final = {20: False, 21: True, 22: None, 23: UNDEFINED}

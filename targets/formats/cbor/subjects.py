@@ -11,8 +11,6 @@ from collections.abc import Callable, Mapping
 from email.message import Message
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.cbor import reference as own
 from fuzzfarm.targets.formats.cbor.grammar import GRAMMAR, payload
 from fuzzfarm.targets.formats.cbor.meaning import plain
@@ -31,6 +29,8 @@ from fuzzfarm.targets.formats.implementation import (
     Refused,
     refusal,
 )
+from fuzzfarm.targets.toolkit.deviations import Exemption
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 Errors = tuple[type[Exception], ...]
 UTC: Final = datetime.UTC

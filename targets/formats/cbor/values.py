@@ -15,8 +15,8 @@ from email.message import Message
 from email.mime.text import MIMEText
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw, some
 from fuzzfarm.targets.formats.cbor.model import Map, Simple, Tag
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (
     *(0, 1, -1, 23, 24, -24, -25, 255, 256, -256, -257, 65535, 65536, 2**31, 2**32 - 1, 2**32),

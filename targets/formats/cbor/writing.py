@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Protocol
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.formats.choices import Recipe
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Writer(Protocol):

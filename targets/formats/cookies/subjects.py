@@ -11,7 +11,6 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.formats.cookies import reference
 from fuzzfarm.targets.formats.cookies.field import Items, pairs, split
 from fuzzfarm.targets.formats.implementation import (
@@ -22,6 +21,7 @@ from fuzzfarm.targets.formats.implementation import (
     Silent,
     refusal,
 )
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 _TOKEN: Final = re.compile(r"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
 _TEXTS: Final = (

@@ -12,7 +12,7 @@ from fuzzfarm.targets.formats.http1 import reference
 from fuzzfarm.targets.formats.http1.messages import Message, Reading, is_response, views
 from fuzzfarm.targets.formats.http1.rules import RULES, Rule
 from fuzzfarm.targets.formats.implementation import Implementation, Refused
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Read = Callable[[Sequence[bytes], str], Reading]
 """Feed chunks and then the end, as seen by `view`; undocumented errors escape."""

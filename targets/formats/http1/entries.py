@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Inputs, Subject
+from fuzzfarm.targets.toolkit.kinds import Inputs, Subject
 
 _GRAMMAR: Final = "fuzzfarm.targets.formats.http1.grammar"
 _ADAPTERS: Final = "fuzzfarm.targets.formats.http1.subjects"

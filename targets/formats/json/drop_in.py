@@ -8,7 +8,6 @@ import types
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.flat import flat
 from fuzzfarm.targets.formats.implementation import Implementation
 from fuzzfarm.targets.formats.json.entry_points import entry_points
@@ -30,6 +29,7 @@ from fuzzfarm.targets.formats.json.subjects import (
     text_decoder,
 )
 from fuzzfarm.targets.formats.json.values import Rules, build
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 
 def _toggled(module: Any, *, enabled: bool) -> Any:

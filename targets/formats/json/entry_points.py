@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.implementation import (
     Decode,
     Implementation,
@@ -15,6 +14,7 @@ from fuzzfarm.targets.formats.implementation import (
     Silent,
     refusal,
 )
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 
 def entry_points(

@@ -12,7 +12,6 @@ import zlib
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.flat import Parts, flat, leaf
 from fuzzfarm.targets.formats.implementation import (
     Decode,
@@ -28,6 +27,7 @@ from fuzzfarm.targets.formats.json.entry_points import entry_points
 from fuzzfarm.targets.formats.json.grammar import GRAMMAR
 from fuzzfarm.targets.formats.json.reader import JsonError, read
 from fuzzfarm.targets.formats.json.values import Hooked, Rules, build, expected
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 Errors = tuple[type[BaseException], ...]
 _INFINITIES: Final = (leaf(math.inf)[1], leaf(-math.inf)[1])

@@ -12,9 +12,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw, some
 from fuzzfarm.targets.formats.flat import Parts, flat
 from fuzzfarm.targets.formats.implementation import Normal, Refused
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (
     *(0, 1, -1, 9, 10, 99, 100, 2**31 - 1, 2**31, -(2**31), 2**32, 2**53 - 1, 2**53, 2**53 + 1),

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.implementation import Outcome
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 
 def _stack(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:

@@ -10,7 +10,7 @@ from typing import Any, Final
 from fuzzfarm.targets.formats.choices import Recipe
 from fuzzfarm.targets.formats.implementation import Refused
 from fuzzfarm.targets.formats.msgpack.values import UTC
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Unpacker = Callable[..., Any]
 _LAST: Final = 253402300799

@@ -6,7 +6,6 @@ import importlib
 import re
 from typing import Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.implementation import (
     Encoder,
     Implementation,
@@ -18,6 +17,7 @@ from fuzzfarm.targets.formats.msgpack.grammar import GRAMMAR, payload
 from fuzzfarm.targets.formats.msgpack.reader import first, read
 from fuzzfarm.targets.formats.msgpack.subjects import Held, normal_of, strictly
 from fuzzfarm.targets.formats.msgpack.values import Natives
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 _EXTENSION: Final = re.compile(rb"[\xc7-\xc9\xd4-\xd8]")
 KEYS: Final = Exemption(

@@ -10,7 +10,6 @@ import struct
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.flat import Parts, flat
 from fuzzfarm.targets.formats.implementation import (
     Decode,
@@ -32,6 +31,7 @@ from fuzzfarm.targets.formats.msgpack.exemptions import (
 from fuzzfarm.targets.formats.msgpack.grammar import GRAMMAR, payload
 from fuzzfarm.targets.formats.msgpack.reader import Ext, MsgpackError, first, read
 from fuzzfarm.targets.formats.msgpack.values import UTC, Natives
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 _EPOCH: Final = datetime.datetime(1970, 1, 1, tzinfo=UTC)
 

@@ -6,7 +6,7 @@ import datetime
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw, some
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (
     *(

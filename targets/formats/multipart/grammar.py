@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets import vocabulary
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.formats.multipart.parameters import parameters
-from fuzzfarm.targets.grammar import Grammar, editing
+from fuzzfarm.targets.toolkit import vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar, editing
 
 Words = tuple[bytes, ...]
 ODD: Final = 0.015

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 Words = tuple[bytes, ...]
 

@@ -10,7 +10,6 @@ import re
 from collections.abc import Callable
 from typing import Any, Final, cast
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.grammar import richest_line
 from fuzzfarm.targets.formats.implementation import (
     Implementation,
@@ -21,7 +20,8 @@ from fuzzfarm.targets.formats.implementation import (
 )
 from fuzzfarm.targets.formats.multipart import reference
 from fuzzfarm.targets.formats.multipart.forms import Form, split
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.deviations import Exemption
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_BYTES: Final = 1 << 30
 """Limits are no matter of this target: they are set above every input."""

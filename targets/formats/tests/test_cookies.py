@@ -7,13 +7,13 @@ import random
 
 import pytest
 
-from fuzzfarm.targets import resource
 from fuzzfarm.targets.formats import agree, linear, roundtrip, total
 from fuzzfarm.targets.formats.cookies import grammar, reference
 from fuzzfarm.targets.formats.cookies.field import Items, pairs
 from fuzzfarm.targets.formats.cookies.subjects import http_cookies, reference_fields
 from fuzzfarm.targets.formats.implementation import Encoder, Silent
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,10 @@ import importlib
 
 import pytest
 
-from fuzzfarm.targets import faults, resource
 from fuzzfarm.targets.formats import TARGET
 from fuzzfarm.targets.formats.cbor.subjects import reference
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 INPUTS = {
     "cbor-break-anywhere": "82 00 ff",

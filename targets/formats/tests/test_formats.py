@@ -11,7 +11,6 @@ import tomllib
 import pytest
 from hypothesis import given, settings
 
-from fuzzfarm.targets import drawing
 from fuzzfarm.targets.formats import agree, roundtrip
 from fuzzfarm.targets.formats.cbor import reference, wellformed
 from fuzzfarm.targets.formats.cbor.model import CborError, Map, Simple, Tag, parts
@@ -28,8 +27,9 @@ from fuzzfarm.targets.formats.implementation import (
 )
 from fuzzfarm.targets.formats.json.reader import JsonError, read
 from fuzzfarm.targets.formats.msgpack import reader as msgpack_reader
-from fuzzfarm.targets.grammar import Grammar
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.grammar import Grammar
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FORMATS = ("asn1", "cbor", "json", "msgpack", "toml")
 CORPUS = pathlib.Path(__file__).parents[3] / "corpus" / "formats"

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.drawing import Draw
+from fuzzfarm.targets.discovery.registry import adapter, open_target
 from fuzzfarm.targets.formats import agree, reuse, roundtrip
 from fuzzfarm.targets.formats.cbor.writing import require_one_writing
 from fuzzfarm.targets.formats.choices import Recipe
@@ -22,8 +22,8 @@ from fuzzfarm.targets.formats.msgpack.exemptions import TWINS_DEPTH
 from fuzzfarm.targets.formats.msgpack.subjects import msgpack_c, msgpack_pure
 from fuzzfarm.targets.formats.multipart.aiohttp_forms import aiohttp_forms
 from fuzzfarm.targets.formats.toml import edits
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.registry import adapter, open_target
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FORM = (
     b"multipart/form-data; boundary=x\r\n"

@@ -14,7 +14,7 @@ from fuzzfarm.targets.formats.http1.subjects import aiohttp
 from fuzzfarm.targets.formats.implementation import Outcome
 from fuzzfarm.targets.formats.toml import edits
 from fuzzfarm.targets.formats.toml.subjects import LEVELS, RTOML_LEVELS, rtoml, tomlkit
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 RESPONSE = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 

@@ -13,7 +13,7 @@ from fuzzfarm.targets.formats.http1.compare import Parser, implementation
 from fuzzfarm.targets.formats.http1.messages import Reading, views
 from fuzzfarm.targets.formats.http1.rules import RULES, Rule
 from fuzzfarm.targets.formats.http1.subjects import lines_of, reference_http1
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 NEXT = b"GET /next HTTP/1.1\r\nHost: a\r\n\r\n"
 HEAD = b"POST / HTTP/1.1\r\nHost: a\r\n"

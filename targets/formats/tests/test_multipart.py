@@ -7,15 +7,15 @@ import random
 
 import pytest
 
-from fuzzfarm.targets import resource
-from fuzzfarm.targets.drawing import from_random
 from fuzzfarm.targets.formats import agree, linear, reuse, total
 from fuzzfarm.targets.formats.grammar import richest_line
 from fuzzfarm.targets.formats.implementation import Implementation, Partner, Refused, Silent
 from fuzzfarm.targets.formats.multipart import grammar, reference
 from fuzzfarm.targets.formats.multipart.forms import Form, split
 from fuzzfarm.targets.formats.multipart.subjects import FormStream, reference_forms
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.drawing import from_random
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 TYPE = b"multipart/form-data; boundary=x\r\n"
 FIELD = b'--x\r\nContent-Disposition: form-data; name="a"\r\n\r\nb\r\n'

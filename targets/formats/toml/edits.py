@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.formats.flat import Parts, brief, difference, flat
 from fuzzfarm.targets.formats.implementation import refusal
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Path = tuple[Any, ...]
 Edit = Callable[[Any, Any], None]

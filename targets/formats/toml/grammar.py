@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, some
-from fuzzfarm.targets.grammar import Grammar, Tokens
+from fuzzfarm.targets.toolkit.drawing import Draw, some
+from fuzzfarm.targets.toolkit.grammar import Grammar, Tokens
 
 MAX_DEPTH: Final = 3
 KEYS: Final = (

@@ -9,7 +9,6 @@ import tomllib as second
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.exemptions import Exemption
 from fuzzfarm.targets.formats.flat import Parts, flat
 from fuzzfarm.targets.formats.implementation import (
     Decode,
@@ -24,6 +23,7 @@ from fuzzfarm.targets.formats.toml import edits
 from fuzzfarm.targets.formats.toml.edits import line_ends
 from fuzzfarm.targets.formats.toml.grammar import GRAMMAR
 from fuzzfarm.targets.formats.toml.values import document
+from fuzzfarm.targets.toolkit.deviations import Exemption
 
 Errors = tuple[type[BaseException], ...]
 _NEWER: Final = re.compile(rb"\\[xe]|[0-9]:[0-9]{2}(?!:)|\{[^}]*(\n|,[ \t]*\})")

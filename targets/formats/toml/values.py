@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw, some
+from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (0, 1, -1, 10, 2**31, 2**53 + 1, 2**63 - 1, -(2**63), 1000000)
 FLOATS: Final = (

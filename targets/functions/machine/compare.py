@@ -9,7 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.functions.machine.model import Call, Expected, Json, steady
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 LOOK_S: Final = 0.02
 _FIELDS: Final = {

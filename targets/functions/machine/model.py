@@ -10,10 +10,10 @@ from typing import Any, Final
 
 import wasmtime
 
-from fuzzfarm.targets import landmarks
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime, encoded
 from fuzzfarm.targets.functions.tokens import SERVICE
+from fuzzfarm.targets.toolkit import custom_coverage
 
 Json = dict[str, Any]
 _LOG: Final = '(import "env" "log" (func (param i32 i32 i32))) (memory (export "memory") 1)'
@@ -123,7 +123,7 @@ class Expected:
             lines = [json.dumps(event), f"v{self.version}", "11"]
         elif self.code == "waiter":
             lines = [f"v{self.version}"]
-        landmarks.reach(self.code, event["trigger"], status)
+        custom_coverage.reach(self.code, event["trigger"], status)
         word = {200: "success", 504: "timeout"}.get(status, "error")
         logs = tuple(steady(f"[Function] {line}") for line in lines)
         took_s = self.timeout_s if status == 504 else None

@@ -15,7 +15,7 @@ from fuzzfarm.targets.functions.machine.compare import require_function, require
 from fuzzfarm.targets.functions.machine.model import BROKEN, OWNED, PERIODS_S, Expected, Json, id_of
 from fuzzfarm.targets.functions.runtime import ROOT, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
-from fuzzfarm.targets.world.threads import at_once
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 OPERATIONS: Final = ("INSERT", "UPDATE", "DELETE")
 NAME: Final = st.sampled_from("aabc")

@@ -11,10 +11,10 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.model import MB, Caller, Failure, Json, require
 from fuzzfarm.targets.functions.reference.private import Copy, columns_of, quoted
 from fuzzfarm.targets.functions.reference.registry import connect
+from fuzzfarm.targets.toolkit import faults
 
 STEPS: Final = 2_000_000
 """Instructions of SQLite that one statement may take; all others wait meanwhile."""

@@ -8,9 +8,9 @@ import time
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.database import Database
 from fuzzfarm.targets.functions.reference.model import MB, Caller, Failure, Function, Json, require
+from fuzzfarm.targets.toolkit import faults
 
 LEVELS: Final = ("debug", "info", "warn", "error")
 MOST_LINES: Final = 100

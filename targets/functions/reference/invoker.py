@@ -10,13 +10,13 @@ from typing import Final
 
 import prometheus_client as metrics
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.database import Database
 from fuzzfarm.targets.functions.reference.host import Host
 from fuzzfarm.targets.functions.reference.model import Caller, Failure, Function, Json
 from fuzzfarm.targets.functions.reference.redaction import Redactor
 from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.sandbox import Sandbox
+from fuzzfarm.targets.toolkit import faults
 
 AT_ONCE: Final = 128
 """Calls that run at the same time; others wait, and their time has not begun."""

@@ -9,9 +9,9 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.scheduler.reference.cron import UTC, Schedule
 from fuzzfarm.targets.scheduler.reference.errors import CronError
+from fuzzfarm.targets.toolkit import faults
 
 MB: Final = 1 << 20
 LARGEST_BYTES: Final = 10 * MB

@@ -10,8 +10,8 @@ import re
 import sqlite3
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.model import Caller, require
+from fuzzfarm.targets.toolkit import faults
 
 OWNER: Final = "owner_id"
 _KEY: Final = re.compile(r"\bINTEGER\s+PRIMARY\s+KEY(\s+AUTOINCREMENT)?", re.IGNORECASE)

@@ -10,7 +10,7 @@ import urllib.parse
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 MARK: Final = "***REDACTED***"
 PIECE: Final = 8

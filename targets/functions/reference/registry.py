@@ -8,8 +8,8 @@ import sqlite3
 import threading
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.model import Function, Json, require
+from fuzzfarm.targets.toolkit import faults
 
 _TABLES: Final = """
 CREATE TABLE IF NOT EXISTS functions (name TEXT PRIMARY KEY, fields TEXT, wasm BLOB);

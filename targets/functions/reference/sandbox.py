@@ -10,9 +10,9 @@ from typing import Any, Final
 
 import wasmtime
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.host import SIGNATURES, Host
 from fuzzfarm.targets.functions.reference.model import MB, Failure, require
+from fuzzfarm.targets.toolkit import faults
 
 TICK_S: Final = 0.02
 """Seconds of an epoch."""

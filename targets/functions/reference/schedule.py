@@ -5,13 +5,13 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.model import SERVICE, Caller
 from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.triggers import Invoke
 from fuzzfarm.targets.scheduler.reference.disk import Disk
 from fuzzfarm.targets.scheduler.reference.errors import CronError
 from fuzzfarm.targets.scheduler.reference.scheduler import Firing, Scheduler
+from fuzzfarm.targets.toolkit import faults
 
 
 class Schedules:

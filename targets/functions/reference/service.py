@@ -11,7 +11,6 @@ from typing import Any
 
 import jwt
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference import model
 from fuzzfarm.targets.functions.reference.database import Database
 from fuzzfarm.targets.functions.reference.invoker import Invoker, Surroundings
@@ -20,6 +19,7 @@ from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.schedule import Schedules
 from fuzzfarm.targets.functions.reference.triggers import Triggers
 from fuzzfarm.targets.scheduler.reference.disk import Folder
+from fuzzfarm.targets.toolkit import faults
 
 
 class _Jobs(Folder):

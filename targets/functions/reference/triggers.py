@@ -9,11 +9,11 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions.reference.database import Change
 from fuzzfarm.targets.functions.reference.invoker import Surroundings
 from fuzzfarm.targets.functions.reference.model import SERVICE, Caller, Failure, Function, Json
 from fuzzfarm.targets.functions.reference.registry import Registry
+from fuzzfarm.targets.toolkit import faults
 
 DEEPEST: Final = 4
 """Triggers in a row, at most: a function may write the table that triggers it."""

@@ -2,10 +2,10 @@
 
 import pytest
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.functions import TARGET, deploy, rows, secrets
 from fuzzfarm.targets.functions.machine.steps import machine
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def steps(code, trigger, *rules):

@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.targets.functions.embedded import BEGIN_S
 from fuzzfarm.targets.functions.guests import guest
-from fuzzfarm.targets.world.threads import at_once
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 ON_USERS = {"type": "database", "table": "users", "operation": "INSERT"}
 

@@ -9,11 +9,11 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.functions import bench, remote, stress
 from fuzzfarm.targets.functions.machine.steps import machine
 from fuzzfarm.targets.functions.tests.test_functions_parts import ON_USERS, deploy, every, told
-from fuzzfarm.targets.world.process import free_port
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.world.process import free_port
 
 
 @pytest.fixture(scope="module")

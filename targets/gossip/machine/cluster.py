@@ -8,8 +8,8 @@ from typing import Final
 from fuzzfarm.targets.gossip.machine.places import Member, Place
 from fuzzfarm.targets.gossip.machine.promises import Promises
 from fuzzfarm.targets.gossip.subjects import FORGET_S
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.hosts import Host, World
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 SETTLED_S: Final = 120.0
 """Virtual seconds within which a cluster agrees once nothing disturbs it. A death is noticed within

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Protocol
 
-from fuzzfarm.targets.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.hosts import Host
 
 
 class Member(Protocol):

@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
 """Keys that are looked at all the time; others only when the cluster has settled."""

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 from fuzzfarm.targets.gossip.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.machine.promises import WATCHED
-from fuzzfarm.targets.world.marks import mark
+from fuzzfarm.targets.toolkit.world.marks import mark
 
 PLACES = st.integers(0, 4)
 KEYS = st.sampled_from(WATCHED)

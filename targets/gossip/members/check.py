@@ -10,12 +10,12 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.errors import Flaky
 from hypothesis.stateful import run_state_machine_as_test
 
-from fuzzfarm.targets import scenario
 from fuzzfarm.targets.gossip.members.cluster import Cluster
 from fuzzfarm.targets.gossip.members.steps import Members, Mishaps, Moves
 from fuzzfarm.targets.gossip.members.system import System
-from fuzzfarm.targets.own_folder import own_folder
-from fuzzfarm.targets.remarks import remark
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.remarks import remark
 
 SCENARIOS: Final[dict[str, tuple[type[Members], int]]] = {
     "mishaps": (Mishaps, 6),

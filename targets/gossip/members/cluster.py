@@ -12,10 +12,10 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets import busy
 from fuzzfarm.targets.gossip.members.system import Member, SilentError, System
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.process import StartError
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import StartError
 
 PATIENCE_S: Final = 90.0
 """Wall seconds that a cluster has to agree. Members of serf hear within 15 s what they missed, and
@@ -50,7 +50,7 @@ class Cluster:
         """What happened, in words."""
         self.failure: Violation | None = None
         """The promise that it broke."""
-        self.unmeasured: busy.MachineBusyError | None = None
+        self.unmeasured: machine_load.MachineBusyError | None = None
         """The error for an agreement that came late on a busy machine. It is raised after the last
         cluster, because Hypothesis would take it for a failure and repeat the steps."""
         self._system = system
@@ -146,11 +146,11 @@ class Cluster:
         that takes too long, or one of them ended."""
         try:
             self._agree(steady_s)
-        except busy.MachineBusyError as error:
+        except machine_load.MachineBusyError as error:
             self.unmeasured = error
 
     def _agree(self, steady_s: float) -> None:
-        deadline = busy.Deadline(PATIENCE_S, "the members disagreed")
+        deadline = machine_load.Deadline(PATIENCE_S, "the members disagreed")
         waited_s, right_s, wrong = 0.0, 0.0, None
         while wrong is None or not deadline.is_over(waited_s):
             began_s = time.monotonic()

@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgpack
 
 from fuzzfarm.targets.gossip.members.system import SilentError
-from fuzzfarm.targets.world.process import ServerProcess
+from fuzzfarm.targets.toolkit.world.process import ServerProcess
 
 PORT: Final = 27946
 """Number of the port on which agents gossip, at the address of each. It is not the one that

@@ -6,7 +6,7 @@ import pathlib
 from collections.abc import Sequence
 from typing import Protocol
 
-from fuzzfarm.targets.world.process import ServerProcess
+from fuzzfarm.targets.toolkit.world.process import ServerProcess
 
 
 class SilentError(Exception):

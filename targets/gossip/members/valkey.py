@@ -8,11 +8,11 @@ import pathlib
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.gossip.members.system import SilentError
 from fuzzfarm.targets.kv.subjects import VALKEY
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal, Reply, Talk, encode
-from fuzzfarm.targets.world.process import ServerProcess
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.world.process import ServerProcess
 
 PORT: Final = 27379
 """Number of the TCP port on which a node takes commands, at the address of each. It is not the one

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 MOST: Final = 8.0
 """Longest silence of a member that is there, in usual gaps."""

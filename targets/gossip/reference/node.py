@@ -10,7 +10,6 @@ import struct
 from collections.abc import Callable
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip.reference.detector import Detector
 from fuzzfarm.targets.gossip.reference.state import FAREWELL, Member, State
 from fuzzfarm.targets.gossip.reference.store import Store
@@ -22,6 +21,7 @@ from fuzzfarm.targets.gossip.reference.wire import (
     opened,
     sealed,
 )
+from fuzzfarm.targets.toolkit import faults
 
 MOST_BYTES: Final = 60_000
 """Size of a datagram that a node sends, at most."""

@@ -17,7 +17,7 @@ import random
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 Known = Sequence[int]
 """Numbers that say what is known of one member: generation, heartbeat, top and floor."""

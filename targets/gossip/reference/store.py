@@ -14,8 +14,8 @@ import hashlib
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip.reference.state import GONE, State
+from fuzzfarm.targets.toolkit import faults
 
 PREFIX: Final = "kv:"
 

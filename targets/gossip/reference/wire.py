@@ -8,8 +8,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip.reference.state import Delta, Known, delta_of
+from fuzzfarm.targets.toolkit import faults
 
 CODE_BYTES: Final = 16
 _JSON: Final = json.JSONEncoder(separators=(",", ":"), check_circular=False)

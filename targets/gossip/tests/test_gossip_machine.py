@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip import stress
 from fuzzfarm.targets.gossip.bytes import check
 from fuzzfarm.targets.gossip.machine import machine
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.gossip.subjects import reference
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.tests import machines
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 A, B = {"one": 0}, {"one": 1}
 WRITE = ("write", {"size": 1, "ttl": None, "key": "x"})

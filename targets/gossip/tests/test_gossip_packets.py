@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets import drawing
 from fuzzfarm.targets.gossip import dns, packets
+from fuzzfarm.targets.toolkit import drawing
 
 zeroconf = pytest.importorskip("zeroconf")
 

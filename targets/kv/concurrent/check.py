@@ -8,7 +8,6 @@ from typing import Final
 
 from detangle import lin
 
-from fuzzfarm.targets import resource
 from fuzzfarm.targets.kv.concurrent import threads
 from fuzzfarm.targets.kv.concurrent.clients import Crowd
 from fuzzfarm.targets.kv.concurrent.history import TooManyOrders, explain
@@ -16,9 +15,10 @@ from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import HOST, Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
-from fuzzfarm.targets.leftovers import cleaning
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.remarks import remark, untested
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.remarks import remark, untested
 
 TRIES: Final = 100
 """Number of times that a plan is played when it is looked at alone: clients meet by chance."""

@@ -14,7 +14,7 @@ from fuzzfarm.targets.kv.concurrent.history import plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Refusal, Replies, Reply, encode
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PATIENCE_S: Final = 5.0
 """Wall seconds without any reply, after which the outcome of what is open is unknown."""

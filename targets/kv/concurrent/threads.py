@@ -10,7 +10,7 @@ from fuzzfarm.targets.kv.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal
-from fuzzfarm.targets.world.threads import at_once
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 
 def play(plan: Plan, store: Own) -> lin.History:

@@ -15,8 +15,8 @@ from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import VISITS
 from fuzzfarm.targets.kv.talk import Refusal, Reply
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.clock import Clock, VirtualClock
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.clock import Clock, VirtualClock
 
 SECRET: Final = "a secret"
 HOSTS: Final = (b"shop.example", b"shop.example.org", b"other.example", b"SHOP.example")

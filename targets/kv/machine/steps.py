@@ -13,8 +13,8 @@ from fuzzfarm.targets.kv.machine.keys import Keys
 from fuzzfarm.targets.kv.machine.model import COMMANDS, answer
 from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal, Reply
 from fuzzfarm.targets.kv.values import FEW, LONG
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.clock import Clock
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.clock import Clock
 
 KEYS: Final = FEW
 BIG: Final = b"<70000 bytes>"

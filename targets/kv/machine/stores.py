@@ -9,7 +9,6 @@ from typing import Final
 from hypothesis import reject
 from hypothesis.stateful import RuleBasedStateMachine
 
-from fuzzfarm.targets import liveness
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.machine.guarded import Guarded
 from fuzzfarm.targets.kv.machine.steps import Steps, Store, prefixed, words
@@ -19,8 +18,9 @@ from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Reply
-from fuzzfarm.targets.leftovers import cleaning
-from fuzzfarm.targets.world.clock import Clock, RealClock
+from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.world.clock import Clock, RealClock
 
 LARGE_BYTES: Final = 1 << 16
 """Size of a command before which a user's server is asked for its free memory again."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fault
+from fuzzfarm.targets.toolkit.kinds import Fault
 
 _MACHINE: Final = ("machine",)
 _TOGETHER: Final = ("concurrent",)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference import words
 from fuzzfarm.targets.kv.reference.store import FIELD_BYTES, Hash, Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.kv.talk import Reply
+from fuzzfarm.targets.toolkit import faults
 
 
 def fields_of(store: Store, key: bytes) -> Hash | None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference import words
 from fuzzfarm.targets.kv.reference.glob import matches
 from fuzzfarm.targets.kv.reference.store import Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.kv.talk import Line, Reply
+from fuzzfarm.targets.toolkit import faults
 
 NO_KEY: Final = "ERR no such key"
 

@@ -7,8 +7,8 @@ import zlib
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference.settings import Compression
+from fuzzfarm.targets.toolkit import faults
 
 Change = Callable[[bytes], bytes]
 

@@ -7,7 +7,6 @@ import hmac
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference import hashes, keyspace, strings, words
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import Clock, OutOfMemoryError, Store
@@ -15,6 +14,7 @@ from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.reference import Decoder, quoted
+from fuzzfarm.targets.toolkit import faults
 
 Function = Callable[..., Reply]
 ANY: Final = 1 << 30

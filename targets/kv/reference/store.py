@@ -6,10 +6,10 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference.packing import Packing
 from fuzzfarm.targets.kv.reference.pool import Pool
 from fuzzfarm.targets.kv.reference.settings import Settings
+from fuzzfarm.targets.toolkit import faults
 
 Hash = dict[bytes, bytes]
 Value = bytes | Hash

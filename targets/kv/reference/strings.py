@@ -6,11 +6,11 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv.reference import words
 from fuzzfarm.targets.kv.reference.store import Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.kv.talk import Reply
+from fuzzfarm.targets.toolkit import faults
 
 LONGEST_BYTES: Final = 512 << 20
 _ENDS: Final = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b"PXAT": (1, False)}

@@ -6,13 +6,13 @@ import contextlib
 import time
 from typing import Final
 
-from fuzzfarm.targets import busy
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.storm import KEY_BYTES, TOGETHER
 from fuzzfarm.targets.kv.talk import Talk, encode
-from fuzzfarm.targets.leftovers import cleaning
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 KEYS: Final = 1000
 SHORTEST_MS: Final = 100
@@ -41,9 +41,11 @@ def ends(server: Speakers, scale: float) -> str:
     return f"{count:,} keys, gone at most {off_ms:.0f} ms off"
 
 
-def expiry_deadline() -> busy.Deadline:
+def expiry_deadline() -> machine_load.Deadline:
     """Return the deadline for a key that has expired. Removing it takes a timer and little work."""
-    return busy.Deadline(LATE_MS / 1000, "a key outlived its end", idle_s=0.9 * LATE_MS / 1000)
+    return machine_load.Deadline(
+        LATE_MS / 1000, "a key outlived its end", idle_s=0.9 * LATE_MS / 1000
+    )
 
 
 def _delete(server: Shared, keys: list[bytes]) -> None:

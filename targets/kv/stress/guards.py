@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.servers import Private
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
 from fuzzfarm.targets.kv.talk import Refusal, encode
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Configured = Callable[[Mapping[str, Any]], Private]
 """Function from a configuration to a server that has it, started when first asked."""

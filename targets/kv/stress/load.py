@@ -15,11 +15,11 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets import busy
 from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PATIENCE_S: Final = 30.0
 """Wall seconds without a byte after which a server does not answer any more."""
@@ -83,7 +83,7 @@ def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) ->
 
 def _after_extension(selector: selectors.BaseSelector) -> list[tuple[selectors.SelectorKey, int]]:
     """Wait as much longer as the load of the machine explains, and return what became ready."""
-    return selector.select(busy.Baseline().timeout_s(PATIENCE_S) - PATIENCE_S)
+    return selector.select(machine_load.Baseline().timeout_s(PATIENCE_S) - PATIENCE_S)
 
 
 def _connected(server: Speakers, what: str) -> socket.socket:

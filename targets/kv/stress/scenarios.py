@@ -5,8 +5,6 @@ from __future__ import annotations
 import pathlib
 from typing import Final
 
-from fuzzfarm.targets import scenario
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
@@ -14,7 +12,9 @@ from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
 NOT_HERE: Final = "left out: this server cannot be told to"

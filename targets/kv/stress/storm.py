@@ -6,12 +6,12 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.errors import ServerGoneError
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
 from fuzzfarm.targets.kv.talk import encode
-from fuzzfarm.targets.leftovers import cleaning
+from fuzzfarm.targets.support.errors import ServerGoneError
+from fuzzfarm.targets.toolkit.leftovers import cleaning
 
 CLIENTS: Final = 100
 KEYS: Final = 10_000

@@ -6,7 +6,6 @@ from typing import ClassVar
 
 import pytest
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.kv import subjects
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.machine.keys import Keys
@@ -14,9 +13,10 @@ from fuzzfarm.targets.kv.machine.model import answer
 from fuzzfarm.targets.kv.machine.steps import Steps
 from fuzzfarm.targets.kv.machine.stores import machine
 from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.tests import machines
-from fuzzfarm.targets.world.clock import VirtualClock
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.clock import VirtualClock
 
 EASY = ("set-keeps-end", "ends-late", "condition-sees-ended", "counter-wraps", "two-types-in-one")
 

@@ -14,18 +14,18 @@ import weakref
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets import remarks
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, Talk, encode
 from fuzzfarm.targets.kv.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, Heard
 from fuzzfarm.targets.kv.wire.server import Attacked
-from fuzzfarm.targets.leftovers import cleaning
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.wire.dialogs import CLOSE, SEND, Dialog, read
-from fuzzfarm.targets.world.stuck import Undecided
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PING: Final = encode((b"PING",))
 _STATE: Final = frozenset({b"MULTI", b"EXEC"})

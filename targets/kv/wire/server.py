@@ -12,18 +12,18 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.targets import liveness
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.kv import markers
 from fuzzfarm.targets.kv.servers import DYING_S, HOST, Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Talk, encode
 from fuzzfarm.targets.kv.wire import PASSWORD
 from fuzzfarm.targets.kv.wire.requests import LOGIN
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.wire.server import MOST_LINES, loss, not_started
-from fuzzfarm.targets.world.process import StartError
-from fuzzfarm.targets.world.stuck import FROZEN, HANGS, LOOK_S, SLEEPS, Patience
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.wire.server import MOST_LINES, loss, not_started
+from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S, SLEEPS, Patience
+from fuzzfarm.targets.toolkit.world.process import StartError
 
 PROTECTED: Final = ((b"CONFIG", b"SET", b"requirepass", PASSWORD),)
 """Settings of a private server of Redis's family, beside its usual ones."""

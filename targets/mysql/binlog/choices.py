@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import FromBytes
+from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 SIZES: Final = (
     *(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 15, 20, 30, 40) * 2,

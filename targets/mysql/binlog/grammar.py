@@ -5,9 +5,9 @@ from __future__ import annotations
 import random
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 LENGTHS: Final = (4, 8, 8, 12, 16, 24, 40, 80, 200, 600)
 PIECE: Final = 4

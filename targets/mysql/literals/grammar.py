@@ -6,10 +6,10 @@ import random
 import struct
 from typing import Final
 
-from fuzzfarm.targets import drawing, vocabulary
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.mysql.literals.cases import FIXED, OPENING, SIZED, tokens
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 TEXTS: Final = (
     *(b"", b"a", b"'", b'"', b"\\", b"`", b"%", b"_", b"\0", b"\n", b"\r", b"\x1a", b"\t", b";"),

@@ -14,7 +14,7 @@ import re
 import time
 from typing import Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 CODECS: Final = {"utf8mb4": "utf-8", "latin1": "cp1252", "sjis": "shift_jis"} | {
     "euckr": "euc_kr",

@@ -5,10 +5,10 @@ from __future__ import annotations
 import random
 from typing import Final
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.drawing import Draw
-from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.mysql.memory.script import STEPS, tokens
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import Grammar
 
 LOGIN: Final = (b"\0\0\0\0", b"\0\0\0\0", b"\0\0", b"\x0f\3\0\0", b"\x0f\1\3\0\0\0", b"")
 """Ways to greet a client and let it in."""

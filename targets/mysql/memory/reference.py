@@ -13,11 +13,11 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.memory import Peer
 from fuzzfarm.targets.mysql.literals.reference import Writer
 from fuzzfarm.targets.mysql.memory import polite
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.memory_network import Peer
 
 _MARK: Final = re.compile(r"%(?:(%)|\(([^)]+)\)s|s)")
 _VALUES: Final = re.compile(

@@ -8,11 +8,11 @@ import inspect
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.memory import MemorySocket, Peer
-from fuzzfarm.targets.memory_loop import MemoryLoop
 from fuzzfarm.targets.mysql.memory.connector import connection_class
 from fuzzfarm.targets.mysql.memory.peer import Connect, Refused, Session, Settings
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 @contextlib.contextmanager

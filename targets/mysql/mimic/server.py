@@ -9,9 +9,9 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.targets.memory import Script, Writer
-from fuzzfarm.targets.memory_loop import MemoryLoop
 from fuzzfarm.targets.mysql.mimic.questions import NUMBERS, SCHEMA
+from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.memory_network import Script, Writer
 
 Rows = Sequence[Sequence[object]]
 

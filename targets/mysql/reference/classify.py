@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, Literal
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 Kind = Literal["read", "write", "begin", "end"]
 _READS: Final = frozenset(("SELECT", "SHOW", "EXPLAIN", "DESCRIBE", "DESC"))

@@ -6,7 +6,6 @@ import dataclasses
 import struct
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.packets import (
     ProtocolError,
     read_integer,
@@ -15,6 +14,7 @@ from fuzzfarm.targets.mysql.reference.packets import (
     write_string,
 )
 from fuzzfarm.targets.mysql.user import hashed, masked
+from fuzzfarm.targets.toolkit import faults
 
 CONNECT_WITH_DB: Final = 0x8
 PROTOCOL_41: Final = 0x200

@@ -6,7 +6,7 @@ import dataclasses
 import struct
 from typing import Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 HEADER_BYTES: Final = 4
 MAX_PAYLOAD: Final = 0xFFFFFF

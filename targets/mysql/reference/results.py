@@ -7,8 +7,8 @@ import struct
 from collections.abc import Generator
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.packets import NULL, ProtocolError, read_integer, read_string
+from fuzzfarm.targets.toolkit import faults
 
 MORE_RESULTS: Final = 8
 MAX_COLUMNS: Final = 4096

@@ -10,8 +10,7 @@ from typing import Any, Final
 
 import pytest
 
-from fuzzfarm.targets import faults, registry, resource
-from fuzzfarm.targets.kinds import Fuzz
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.mysql import (
     CLIENTS,
     TARGET,
@@ -39,7 +38,9 @@ from fuzzfarm.targets.mysql.tests.dialogs import (
     prepared,
     table,
 )
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit.kinds import Fuzz
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CORPUS: Final = pathlib.Path(__file__).parents[3] / "corpus" / "mysql"
 _CUT_GREETING: Final = b"\x0a8.0.36\0\x07\0\0\0abcdefgh\0\xff\xf7"

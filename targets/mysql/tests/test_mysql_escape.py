@@ -13,15 +13,15 @@ import sqlparse
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.memory import Peer
 from fuzzfarm.targets.mysql import clients, escape
 from fuzzfarm.targets.mysql.literals import cases, grammar
 from fuzzfarm.targets.mysql.literals.expected import Wrong, is_finite, read_value
 from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral
 from fuzzfarm.targets.mysql.literals.reference import Writer
 from fuzzfarm.targets.mysql.memory.polite import Polite
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.memory_network import Peer
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def text(letter: str, value: str | bytes) -> bytes:

@@ -22,7 +22,7 @@ from fuzzfarm.targets.mysql.binlog.tables import bits, draw_table, length
 from fuzzfarm.targets.mysql.mimic.server import Asked, Heard, Server
 from fuzzfarm.targets.mysql.mimic.talks import draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, draw_value, parameter
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def test_decimals_are_stored_as_the_manual_says() -> None:

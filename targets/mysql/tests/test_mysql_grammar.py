@@ -7,10 +7,10 @@ import random
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.drawing import from_random
 from fuzzfarm.targets.mysql import clients, grammar, statements
 from fuzzfarm.targets.mysql.dialog import LARGE, MAX_PAYLOAD, Dialog, Packet, enlarged, grown
 from fuzzfarm.targets.mysql.tests.dialogs import growth
+from fuzzfarm.targets.toolkit.drawing import from_random
 
 
 @given(st.binary(max_size=200), st.integers(0, 1000))

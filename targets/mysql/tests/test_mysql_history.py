@@ -36,7 +36,7 @@ BUGS: Final = {
 }
 PROGRAM: Final = """
 import sys
-from fuzzfarm.targets import registry
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.mysql import TARGET, roundtrip
 subject = registry.load(TARGET.subjects[sys.argv[1]].adapter, "adapter")()
 roundtrip.check(bytes.fromhex(sys.argv[2]), subject)

@@ -15,7 +15,7 @@ from fuzzfarm.targets.mysql.dialog import Dialog
 from fuzzfarm.targets.mysql.mimic.questions import draw_questions
 from fuzzfarm.targets.mysql.mimic.server import Asked, Heard, Server, mysql_mimic
 from fuzzfarm.targets.mysql.tests.dialogs import MORE, ROWS, dialog, prepared, table
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SOMEONE = "57b70f4e-20d3-11e5-a393-4a63946f7eac"
 

@@ -15,11 +15,11 @@ import signal
 import socket
 import sys
 
-from fuzzfarm.targets import connects
-from fuzzfarm.targets.errors import MissingError
 from fuzzfarm.targets.mysql_proxy.backends.mariadb import NAME, Servers
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
-from fuzzfarm.targets.own_folder import own_folder
+from fuzzfarm.targets.support import connects
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.temporary_folders import own_folder
 
 LOOK_S = 0.05
 """Seconds between two looks at the owner."""

@@ -13,10 +13,10 @@ from typing import Any, Final
 
 import pymysql
 
-from fuzzfarm.targets.errors import MissingError, one_line
-from fuzzfarm.targets.requirements import program
-from fuzzfarm.targets.world.process import ServerProcess, StartError
-from fuzzfarm.targets.world.stuck import FROZEN, Patience
+from fuzzfarm.targets.discovery.requirements import program
+from fuzzfarm.targets.support.errors import MissingError, one_line
+from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience
+from fuzzfarm.targets.toolkit.world.process import ServerProcess, StartError
 
 NAME: Final = "fuzzfarm"
 """Name of the database, and of the user who may use it; on the replica only to read."""

@@ -13,8 +13,8 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.world.process import python_variables
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.world.process import python_variables
 
 OWNER: Final = "FUZZ_COMMAND_PID"
 """Environment variable of the farm's children: the id of the process of the command."""

@@ -10,7 +10,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 _COMMENT: Final = rb"/\*(?!M?!).*?(?:\*/|\Z)|(?:#|--(?![^\0- ]))[^\n]*"
 _ESCAPED: Final = rb"""'(?:[^'\\]|\\.)*+'?|"(?:[^"\\]|\\.)*+"?"""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kinds import faults_of
+from fuzzfarm.targets.toolkit.kinds import faults_of
 
 FAULTS: Final = faults_of(
     session={

@@ -7,12 +7,12 @@ import collections
 from collections.abc import AsyncIterator
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql.reference.results import ServerError, check_error
 from fuzzfarm.targets.mysql_proxy.line import PING, RESET, Address, Line, dial
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
+from fuzzfarm.targets.toolkit import faults
 
 TRUSTED_S: Final = 0.5
 """Seconds of rest after which a connection is pinged before it is given out."""

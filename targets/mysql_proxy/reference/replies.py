@@ -5,10 +5,10 @@ from __future__ import annotations
 import struct
 from collections.abc import Generator
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql.reference.results import read_ok
 from fuzzfarm.targets.mysql_proxy.line import CURSOR, FETCH, MORE_RESULTS, PREPARE
+from fuzzfarm.targets.toolkit import faults
 
 Steps = Generator[None, bytes, None]
 

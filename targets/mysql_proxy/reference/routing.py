@@ -7,7 +7,6 @@ import itertools
 import math
 from collections.abc import AsyncIterator
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy.line import CLOSE, IN_TRANSACTION, Lost
 from fuzzfarm.targets.mysql_proxy.reference.classify import Effect
@@ -15,6 +14,7 @@ from fuzzfarm.targets.mysql_proxy.reference.pool import Link, Pool
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.reference.state import State
 from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
+from fuzzfarm.targets.toolkit import faults
 
 
 class Shared:

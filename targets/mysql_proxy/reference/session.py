@@ -12,7 +12,6 @@ import struct
 import time
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.memory import polite
 from fuzzfarm.targets.mysql.reference import handshake
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError, parse_stmt_id
@@ -23,6 +22,7 @@ from fuzzfarm.targets.mysql_proxy.reference.pool import Link
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.routing import Router, Shared
 from fuzzfarm.targets.mysql_proxy.reference.state import State, Statement, value_of
+from fuzzfarm.targets.toolkit import faults
 
 BATCH_BYTES: Final = 1 << 16
 """Bytes of a reply that are gathered before they are sent."""

@@ -6,7 +6,6 @@ import dataclasses
 import struct
 from typing import Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql.reference.packets import read_string
 from fuzzfarm.targets.mysql_proxy.line import (
     AUTOCOMMIT,
@@ -19,6 +18,7 @@ from fuzzfarm.targets.mysql_proxy.line import (
 )
 from fuzzfarm.targets.mysql_proxy.reference.classify import Effect
 from fuzzfarm.targets.mysql_proxy.reference.pool import Link
+from fuzzfarm.targets.toolkit import faults
 
 INSERT_ID: Final = b"last_insert_id"
 _OF_LOGIN: Final = b"character_set_client=%d, character_set_results=%d, collation_connection=%d"

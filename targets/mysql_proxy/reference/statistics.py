@@ -12,8 +12,8 @@ import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.mysql_proxy.reference.digests import digest
+from fuzzfarm.targets.toolkit import faults
 
 if TYPE_CHECKING:
     from prometheus_client import Metric

@@ -10,7 +10,7 @@ from fuzzfarm.targets.mysql_proxy.client import give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session import statements as said
 from fuzzfarm.targets.mysql_proxy.session.twins import Prepared, Twins
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 COUNT: Final = 3
 """Number of clients at once, and of connections in a pool: each client may keep one."""

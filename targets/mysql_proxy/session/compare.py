@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.mysql.reference.results import ResultSet
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FLAGS: Final = {
     wire.IN_TRANSACTION: "an open transaction",

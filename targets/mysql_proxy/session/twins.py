@@ -10,7 +10,6 @@ import struct
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets import landmarks
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql.reference.statements import write_execute
 from fuzzfarm.targets.mysql_proxy import line as wire
@@ -18,7 +17,8 @@ from fuzzfarm.targets.mysql_proxy.client import Answer, Client
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session import statements as said
 from fuzzfarm.targets.mysql_proxy.session.compare import require_same
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import custom_coverage
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _WRITES: Final = re.compile(r"(?:INTO|UPDATE) \{t\} ", re.IGNORECASE)
 _ONLY_READS: Final = frozenset((*said.READS, said.SETTINGS_SEEN))
@@ -154,7 +154,7 @@ class Twins:
         self._rig.tables.is_changed |= writes
         proxied, direct = [await it.ask(one) for it, one in zip(self.sides, commands, strict=True)]
         status = self.sides[1].status
-        landmarks.reach(text[:24], status & 3, direct.error is None)
+        custom_coverage.reach(text[:24], status & 3, direct.error is None)
         is_single = len(proxied.results) == 1 and proxied.error is None
         if is_single and proxied.rows and said.SERVER in text:
             self._require_server(text, proxied.rows[0][0])

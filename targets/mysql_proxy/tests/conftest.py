@@ -4,9 +4,9 @@ import os
 
 import pytest
 
+from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.mysql_proxy import subjects
 from fuzzfarm.targets.mysql_proxy.backends.shared import backends
-from fuzzfarm.targets.requirements import program
 
 
 def need(name):

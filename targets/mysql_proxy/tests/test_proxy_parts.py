@@ -4,12 +4,13 @@ import random
 
 import pytest
 
-from fuzzfarm.targets import faults, requirements
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.mysql_proxy import parts, statistics
 from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.registry import discover
-from fuzzfarm.targets.selection import select
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PIECES = (
     *(

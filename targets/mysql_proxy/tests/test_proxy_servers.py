@@ -10,14 +10,14 @@ import sys
 import pymysql
 import pytest
 
-from fuzzfarm.targets import faults, remarks
-from fuzzfarm.targets.errors import FarmError, MissingError, ServerGoneError
 from fuzzfarm.targets.mysql_proxy import TARGET, integration, stands, stream, subjects
 from fuzzfarm.targets.mysql_proxy.backends import mariadb
 from fuzzfarm.targets.mysql_proxy.session import statements as said
 from fuzzfarm.targets.mysql_proxy.session.steps import machine
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
 from fuzzfarm.targets.tests.machines import run
+from fuzzfarm.targets.toolkit import faults, remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def say(*texts, client=0):

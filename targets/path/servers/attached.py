@@ -9,15 +9,15 @@ import pathlib
 import sys
 from typing import Final
 
-from fuzzfarm.targets import registry
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.memory import Loop
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.path import asgi, wsgi
 from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Ask, Server
 from fuzzfarm.targets.path.servers import tcp
 from fuzzfarm.targets.path.site import make
 from fuzzfarm.targets.path.vitals import Vitals
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
 

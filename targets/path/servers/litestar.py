@@ -5,12 +5,12 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.memory import Loop
 from fuzzfarm.targets.path import asgi
 from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.servers.starlette import run_in_place
 from fuzzfarm.targets.path.site import Site, make
+from fuzzfarm.targets.toolkit.memory_network import Loop
 
 MOUNTS: Final = {b"/static": Mount(), b"/html": Mount(index=True), b"/down": Mount()}
 

@@ -7,11 +7,11 @@ import socket
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from fuzzfarm.targets import liveness, remarks
-from fuzzfarm.targets.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.path import vitals
 from fuzzfarm.targets.path.answer import Answer, read
 from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.toolkit import liveness, remarks
 
 T = TypeVar("T")
 TIMEOUT_S = 5.0

@@ -9,14 +9,14 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets import growth
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.path import contain, linear, policy, serve, total
 from fuzzfarm.targets.path.answer import NOTHING, Answer
 from fuzzfarm.targets.path.markup import injected
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import ORDINARY, WITNESS, make
+from fuzzfarm.targets.toolkit import growth
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Reply = Callable[[Request], Answer]
 

@@ -7,12 +7,13 @@ from typing import Final
 
 import pytest
 
-from fuzzfarm.targets import faults, registry
-from fuzzfarm.targets.kinds import Fuzz
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.path import TARGET
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.servers.reference import server
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.kinds import Fuzz
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CAUGHT: Final = (
     ("dots-pass", "contain", b"/../secret.txt"),

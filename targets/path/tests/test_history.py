@@ -36,9 +36,9 @@ HISTORY: Final = (
 """Package, release with the bug, release without, and the check and input that show it."""
 PROGRAM: Final = """
 import sys
-from fuzzfarm.targets import resource
+from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.registry import load
+from fuzzfarm.targets.discovery.registry import load
 resource.every = 1
 name, check, data = sys.argv[1:]
 server = load(TARGET.subjects[name].adapter)()

@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets import registry, requirements
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.discovery import registry, requirements
 from fuzzfarm.targets.path import TARGET, contain, serve, total
 from fuzzfarm.targets.path.request import Request, parse
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.servers.attached import attach
 from fuzzfarm.targets.path.site import ORDINARY, make
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SUBJECTS = [
     name

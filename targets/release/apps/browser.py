@@ -13,8 +13,8 @@ from http.cookiejar import CookieJar, DefaultCookiePolicy
 from typing import IO, Any, Final
 from urllib.parse import quote, urlencode, urljoin, urlsplit
 
-from fuzzfarm.targets import busy
 from fuzzfarm.targets.release.apps.html import Document
+from fuzzfarm.targets.toolkit import machine_load
 
 HOST: Final = "127.0.0.1"
 HOPS: Final = 10
@@ -92,7 +92,7 @@ class Browser:
         """`limit_s`: wall seconds that an answer may take."""
         self._port = port
         self._limit_s = limit_s
-        self.baseline = busy.Baseline()
+        self.baseline = machine_load.Baseline()
         # Browsers send secure cookies to this machine without TLS, too.
         jar = CookieJar(DefaultCookiePolicy(secure_protocols=("http", "https")))
         self._opener = urllib.request.build_opener(

@@ -12,14 +12,14 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.errors import FarmError
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.apps.browser import Answer, Browser, LostError, NoAnswerError
 from fuzzfarm.targets.release.apps.complaints import complaints, shown
 from fuzzfarm.targets.release.apps.html import Document
 from fuzzfarm.targets.release.apps.running import Running
 from fuzzfarm.targets.release.apps.settings import EXAMPLE, App, Page, apps, pages
 from fuzzfarm.targets.release.project import FILES, Project
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOWN: Final = 5
 """Defects that a message has; the others are counted."""

@@ -16,16 +16,16 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets import busy
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.own_folder import temporary_folder
 from fuzzfarm.targets.release.apps import keeper
 from fuzzfarm.targets.release.apps.browser import HOST
 from fuzzfarm.targets.release.apps.settings import TABLE, App
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import LIMIT_S, SHOWN_LINES, environment
-from fuzzfarm.targets.world.process import free_port
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import free_port
 
 SETTLE_S: Final = 5.0
 """Wall seconds after which an application that is never idle is no longer waited for."""
@@ -144,7 +144,10 @@ class Running:
 
     def _listen(self) -> None:
         promise = f"release: {self._app.name}: it starts"
-        began_s, deadline = time.monotonic(), busy.Deadline(self._app.start_s, "nothing listened")
+        began_s, deadline = (
+            time.monotonic(),
+            machine_load.Deadline(self._app.start_s, "nothing listened"),
+        )
         while not deadline.is_over(time.monotonic() - began_s):
             code = self.ended(0.005)
             if code is not None:

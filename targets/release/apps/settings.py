@@ -7,9 +7,9 @@ import re
 import shlex
 from typing import Any, Final
 
-from fuzzfarm.targets.errors import FarmError
 from fuzzfarm.targets.release.project import Project
-from fuzzfarm.targets.tables import read
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.settings_tables import read
 
 _NAME: Final = re.compile(r"[A-Za-z0-9_-]+")
 NONE: Final = "apps"

@@ -9,14 +9,14 @@ import signal
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, pause
-from fuzzfarm.targets import busy
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.apps.check import check
 from fuzzfarm.targets.release.apps.complaints import complaints, shown
 from fuzzfarm.targets.release.apps.html import Document
 from fuzzfarm.targets.release.apps.settings import names
 from fuzzfarm.targets.release.project import FILES, project
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOP = '''
 import http.server, os, subprocess, sys, threading, traceback, urllib.parse, warnings
@@ -153,7 +153,9 @@ def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Pa
 def test_a_planted_fault_is_told_in_a_line(
     here: pathlib.Path, monkeypatch: pytest.MonkeyPatch, fault: str, told: str
 ) -> None:
-    monkeypatch.setattr(busy, "probe", lambda _: busy.Load())  # no load excuses a silent page
+    monkeypatch.setattr(
+        machine_load, "probe", lambda _: machine_load.Load()
+    )  # no load excuses a silent page
     write(here, fault, page_s=0.5 if fault == "silent" else 30.0)
     with pytest.raises(Violation, match=f"^release: shop: {told}") as caught:
         check(b"shop 1", project())

@@ -10,9 +10,9 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release.apps.check import check
 from fuzzfarm.targets.release.project import FILES, project
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 PROJECTS = pathlib.Path(__file__).parent / "projects"
 WORDPRESS = "/usr/share/wordpress/wp-load.php"

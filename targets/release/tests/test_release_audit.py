@@ -8,13 +8,13 @@ import zipfile
 
 import pytest
 
-from fuzzfarm.targets.errors import FarmError, MissingError
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release import audit
 from fuzzfarm.targets.release.advisories import affecting, read
 from fuzzfarm.targets.release.audit import Distribution
 from fuzzfarm.targets.release.licences import is_allowed, licence
 from fuzzfarm.targets.release.project import Project
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 BSD = ["Programming Language :: Python", "License :: OSI Approved :: BSD License"]
 

@@ -11,10 +11,10 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.release import build, windows
 from fuzzfarm.targets.release.project import FILES, project
-from fuzzfarm.targets.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 

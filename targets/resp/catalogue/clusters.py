@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import (
     Command,
     Exchange,
@@ -18,6 +17,7 @@ from fuzzfarm.targets.resp.catalogue.exchange import (
 )
 from fuzzfarm.targets.resp.catalogue.servers import text
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 HOSTS: Final = (b"127.0.0.1", b"::1", b"10.0.0.9", b"")
 ROLES: Final = (b"master", b"slave", b"sentinel")

@@ -8,7 +8,6 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.frames import (
     NULL,
     Array,
@@ -23,6 +22,7 @@ from fuzzfarm.targets.resp.frames import (
     Verbatim,
     children,
 )
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 WORDS: Final = (
     *(b"a", b"key", b"x:1", b"", b"0", b"-1", b"1.5", b"inf", b"nan", b"None", b"OK", b"a b"),

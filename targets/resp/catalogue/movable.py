@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import Command, Exchange, table, texts
 from fuzzfarm.targets.resp.catalogue.tables import read_keys
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def _search(kind: str, **terms: int | bytes) -> Frame:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import (
     PLAIN,
     Command,
@@ -32,6 +31,7 @@ from fuzzfarm.targets.resp.frames import (
     Simple,
     Verbatim,
 )
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 FLAGS: Final = (b"readonly", b"fast", b"write", b"denyoom", b"movablekeys")
 CLIENT_NAMES: Final = (*PLAIN, b"", b"a=b", b"x=1,y=2", b"=")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import (
     Command,
     Exchange,
@@ -22,6 +21,7 @@ from fuzzfarm.targets.resp.catalogue.exchange import (
     texts,
 )
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Double, Frame, Integer
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 WHOLE: Final = (0.0, 1.0, -3.0, 2.0**53, 1.7732526297292595e18, 1e21)
 """Scores that are whole numbers, the largest written with an exponent."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import (
     Command,
     Exchange,
@@ -24,6 +23,7 @@ from fuzzfarm.targets.resp.catalogue.exchange import (
     texts,
 )
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 GROUP: Final = ("g", "c")
 

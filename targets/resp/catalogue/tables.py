@@ -5,9 +5,9 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import Command, Exchange, plain, some, table, texts
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 COMMANDS: Final = (b"get", b"mset", b"json.set", b"memory", b"object", b"xread", b"ft.search")
 FLAGS: Final = ("readonly", "write", "fast", "denyoom", "loading")

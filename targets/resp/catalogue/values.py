@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.drawing import Draw
 from fuzzfarm.targets.resp.catalogue.exchange import (
     Command,
     Exchange,
@@ -24,6 +23,7 @@ from fuzzfarm.targets.resp.catalogue.exchange import (
     texts,
 )
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.toolkit.drawing import Draw
 
 OK: Final = Simple("OK")
 

@@ -15,7 +15,6 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import instants, moments, questions, texts, walk
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.cron.reading import Reading, read
@@ -24,6 +23,7 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, o
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of, library_of
 from fuzzfarm.targets.scheduler.subjects.releases import known_to
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _MOST: Final = 40
 _MINUTE: Final = datetime.timedelta(minutes=1)

@@ -13,11 +13,11 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import instants, moments
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _DIFFERENCES: Final = ("", "", "Z", "+02:00", "-05:00", "+00:00", "+05:45", "-03:30", "+14:00")
 _JUNK: Final = ("x", " 1", "+", "+2:00", "Zulu", "\n\n")

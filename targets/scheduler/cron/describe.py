@@ -14,13 +14,13 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import naming, texts
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, OPEN, read
 from fuzzfarm.targets.scheduler.cron.terms import FIVE, MONTHS, WEEKDAYS, Field, Term, cut
 from fuzzfarm.targets.scheduler.cron.values import DAYS
 from fuzzfarm.targets.scheduler.cron.wording import Wording, wordings
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Refused
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Wording]
 _FLAWS: Final = (

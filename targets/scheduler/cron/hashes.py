@@ -18,11 +18,11 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import texts
 from fuzzfarm.targets.scheduler.cron.terms import FIVE, Field
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, offered
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, str]
 _HASH: Final = re.compile(r"[hr](?:\((\d{1,4})-(\d{1,4})\))?(?:/(\d{1,3}))?", re.IGNORECASE)

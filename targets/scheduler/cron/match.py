@@ -9,13 +9,13 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import instants, moments, questions, texts
 from fuzzfarm.targets.scheduler.cron.dialects import CRONITER
 from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, asked
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _YEAR: Final = datetime.timedelta(days=366)
 _OTHERS: Final = ("cron_bug", "from_start", "hash_id", "max_years")

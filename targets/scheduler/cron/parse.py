@@ -10,11 +10,11 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import naming, questions, texts
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, offered
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Options]
 _ANY_START: Final = datetime.datetime(2020, 1, 1)

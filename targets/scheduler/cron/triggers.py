@@ -13,12 +13,12 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import instants, moments, texts
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.cron.terms import WEEKDAYS, Field
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _NAMES: Final = ("year", "month", "day", "week", "day_of_week", "hour", "minute", "second")
 _POSITIONS: Final = ("1st", "2nd", "3rd", "4th", "5th", "last")

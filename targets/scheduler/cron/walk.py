@@ -15,7 +15,6 @@ import itertools
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron import clocks, instants
 from fuzzfarm.targets.scheduler.cron.dialects import Dialect
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
@@ -23,6 +22,7 @@ from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, Reading, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import LIBRARIES, Cron, Question, Refused, asked
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _SECOND: Final = datetime.timedelta(seconds=1)
 _MINUTE: Final = datetime.timedelta(minutes=1)

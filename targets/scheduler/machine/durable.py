@@ -7,7 +7,6 @@ import contextlib
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.machine import strategies as draw
 from fuzzfarm.targets.scheduler.machine.disk import Death, Died
 from fuzzfarm.targets.scheduler.machine.model import World
@@ -17,6 +16,7 @@ from fuzzfarm.targets.scheduler.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.machine.strategies import Damage
 from fuzzfarm.targets.scheduler.reference.errors import Busy, SchedulerError
 from fuzzfarm.targets.scheduler.reference.store import COPIES
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class DurableJobs(Jobs):

@@ -10,12 +10,12 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.machine.disk import MemoryDisk
 from fuzzfarm.targets.scheduler.reference.disk import Disk, Folder
 from fuzzfarm.targets.scheduler.reference.errors import Busy
 from fuzzfarm.targets.scheduler.reference.store import COPIES
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Step = tuple[str, str, str, bytes]
 """What is done, two names, and what is written."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.machine.disk import MemoryDisk
 from fuzzfarm.targets.scheduler.machine.operations import (
     Add,
@@ -28,6 +27,7 @@ from fuzzfarm.targets.scheduler.reference import errors
 from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
 from fuzzfarm.targets.scheduler.reference.faults import planted
 from fuzzfarm.targets.scheduler.reference.scheduler import Firing, Scheduler
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 TICKERS: Final = 2
 _ERRORS: Final = {

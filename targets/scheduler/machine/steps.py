@@ -11,7 +11,6 @@ from typing import ClassVar, Final
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.machine import strategies as draw
 from fuzzfarm.targets.scheduler.machine.model import Model, World
 from fuzzfarm.targets.scheduler.machine.operations import (
@@ -26,6 +25,7 @@ from fuzzfarm.targets.scheduler.machine.operations import (
     word,
 )
 from fuzzfarm.targets.scheduler.machine.timetable import Timetable
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNSAID: Final = ("text", "last_s", "runs")
 """A subject may say nothing of these."""

@@ -13,7 +13,6 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.machine.model import Known, Model, Step, World
 from fuzzfarm.targets.scheduler.machine.operations import (
     Add,
@@ -37,6 +36,7 @@ from fuzzfarm.targets.scheduler.machine.strategies import zone_changing_near
 from fuzzfarm.targets.scheduler.machine.timetable import Part, Timetable
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _EPOCH: Final = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.kinds import Fault
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.kinds import Fault
 
 _JOBS: Final = ("jobs",)
 _PARSE: Final = ("parse",)

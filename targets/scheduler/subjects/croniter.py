@@ -11,7 +11,6 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.cron.dialects import CRONITER, Dialect
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.subjects import zones
@@ -21,6 +20,7 @@ from fuzzfarm.targets.scheduler.subjects.releases import (
     parameters_of,
     release_of,
 )
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UTC: Final = datetime.UTC
 _ELSEWHERE: Final = datetime.timedelta(days=1000)

@@ -11,9 +11,7 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
-from fuzzfarm.targets import faults, registry
-from fuzzfarm.targets.kinds import Property
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.scheduler import TARGET
 from fuzzfarm.targets.scheduler.cron import dates, describe, match, parse, walk
 from fuzzfarm.targets.scheduler.cron.dialects import CRONITER
@@ -22,6 +20,9 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, R
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
 from fuzzfarm.targets.scheduler.subjects import reference
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.kinds import Property
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CHECKS = ("parse", "next", "prev", "match")
 NOON = datetime.datetime(2024, 1, 1, 12)

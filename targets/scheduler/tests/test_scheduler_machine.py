@@ -6,8 +6,6 @@ import types
 
 import pytest
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.scheduler.machine.disk import Death, Died, MemoryDisk
 from fuzzfarm.targets.scheduler.machine.jobs import machine
 from fuzzfarm.targets.scheduler.machine.model import Known, Model
@@ -18,6 +16,8 @@ from fuzzfarm.targets.scheduler.reference.faults import FAULTS, JOBS
 from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 from fuzzfarm.targets.scheduler.reference.store import COPIES, Job, Store
 from fuzzfarm.targets.tests import machines
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 REFERENCE = types.SimpleNamespace(name="reference")
 APSCHEDULER = types.SimpleNamespace(name="apscheduler")

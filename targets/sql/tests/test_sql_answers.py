@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import answers
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.sql_metadata import sql_metadata
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 JOINED = "SELECT x1.c1 AS a1, t2.c2 + c3 a2 FROM s1.t1 AS x1 JOIN t2 ON x1.c1 = t2.c1 WHERE c3 < 1"
 

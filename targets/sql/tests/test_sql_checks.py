@@ -10,8 +10,6 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets import faults, resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import (
     TARGET,
     bounds,
@@ -24,6 +22,8 @@ from fuzzfarm.targets.sql import (
     total,
 )
 from fuzzfarm.targets.sql.implementation import Implementation, write
+from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Check = Callable[[bytes, Implementation], None]
 

@@ -7,8 +7,8 @@ import re
 
 from hypothesis import HealthCheck, given, settings
 
-from fuzzfarm.targets import drawing
 from fuzzfarm.targets.sql import grammar, implementation, scan
+from fuzzfarm.targets.toolkit import drawing
 
 
 def test_mutations_are_deterministic_and_keep_to_the_size() -> None:

@@ -10,12 +10,12 @@ import pytest
 import sqlparse
 from sqlparse.engine import grouping
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import groupings, sqlparse_format, sqlparse_operations
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.room import little_room
 from fuzzfarm.targets.sql.sqlparse_groups import groups
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def test_the_current_release_groups_what_the_grammar_writes() -> None:

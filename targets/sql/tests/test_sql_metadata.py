@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import agree
 from fuzzfarm.targets.sql.facts import facts
 from fuzzfarm.targets.sql.implementation import Facts, Implementation
 from fuzzfarm.targets.sql.sql_metadata import _varied
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 QUERY = "WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM x1 JOIN s1.t2 AS x2 ON x1.c1 = x2.c1"
 

@@ -6,9 +6,9 @@ import random
 
 import pytest
 
-from fuzzfarm.targets import drawing
 from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
 from fuzzfarm.targets.sql.notation import read
+from fuzzfarm.targets.toolkit import drawing
 
 SMALL = """
 statement =

@@ -10,7 +10,6 @@ import pytest
 
 pytest.importorskip("sqlglot")
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import jsonpaths, metadata_inputs, rows, sqlglot_inputs
 from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import Choices, read
@@ -18,6 +17,7 @@ from fuzzfarm.targets.sql.sqlglot_jsonpath import sqlglot_jsonpath, unfinished
 from fuzzfarm.targets.sql.sqlglot_optimize import _Optimizer, sqlglot_optimize
 from fuzzfarm.targets.sql.sqlglot_parse import RoundTrip, Sqlglot, Transpile
 from fuzzfarm.targets.sql.total import check
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Changed(Sqlglot):

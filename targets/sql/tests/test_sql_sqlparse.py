@@ -7,8 +7,6 @@ import re
 
 import pytest
 
-from fuzzfarm.targets import drawing, resource
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sql import (
     groupings,
     linear,
@@ -20,6 +18,8 @@ from fuzzfarm.targets.sql import (
 )
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.subjects import sqlparse as adapter
+from fuzzfarm.targets.toolkit import drawing, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 BROKEN = {
     "a number is cut": ("SELECT 1.5e+10", "SELECT 1.5e + 10", {}),

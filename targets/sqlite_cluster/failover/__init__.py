@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets import scenario
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.failover import scenarios
 from fuzzfarm.targets.sqlite_cluster.failover.cluster import Cluster
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SCENARIOS: Final[Mapping[str, tuple[int, Callable[[Cluster, float], str]]]] = MappingProxyType(
     {

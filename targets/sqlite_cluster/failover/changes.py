@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _CHANGE: Final = re.compile(r"\b(start|healthy|stop) (\w+)(?: in epoch (\d+))?$", re.MULTILINE)
 

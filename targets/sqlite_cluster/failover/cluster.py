@@ -13,13 +13,13 @@ from typing import Any, Final, Self, TypeVar
 
 import pymysql
 
-from fuzzfarm.targets import busy, faults
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.own_folder import own_folder
 from fuzzfarm.targets.sqlite_cluster.failover.changes import count_changes
 from fuzzfarm.targets.sqlite_cluster.failover.process import Process
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
-from fuzzfarm.targets.world.process import START_S, free_port
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit import faults, machine_load
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import START_S, free_port
 
 LOOK_S: Final = 0.25
 """Seconds between two looks at something that is waited for."""
@@ -84,7 +84,7 @@ class Cluster:
         """What `look` finds, and the seconds that it took. Violation with the words `otherwise`
         when there is nothing in time; the last look is behind the limit. MachineBusyError when it
         is late by no more than the load of the machine explains."""
-        began_s, deadline = time.monotonic(), busy.Deadline(limit_s, otherwise)
+        began_s, deadline = time.monotonic(), machine_load.Deadline(limit_s, otherwise)
         while True:
             took_s = time.monotonic() - began_s
             if found := self._look(look):

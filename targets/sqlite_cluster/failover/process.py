@@ -11,9 +11,9 @@ from typing import Any, Final
 
 import pymysql
 
-from fuzzfarm.targets.errors import MissingError
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.world.process import ServerProcess, python_variables
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import ServerProcess, python_variables
 
 ANSWER_S: Final = 20.0
 """Seconds for which a client waits: a node itself gives up a write after 8."""

@@ -7,10 +7,10 @@ from typing import Final
 
 import pymysql
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy
 from fuzzfarm.targets.sqlite_cluster.failover.cluster import SPREAD_S, Cluster
 from fuzzfarm.targets.sqlite_cluster.failover.process import Process
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 AGREE_S: Final = 15.0
 """Seconds within which all nodes see one another."""

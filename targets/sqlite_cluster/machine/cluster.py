@@ -6,10 +6,10 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.machine.history import History
 from fuzzfarm.targets.sqlite_cluster.reference.node import Refused, Unknown
-from fuzzfarm.targets.world.hosts import Host, World
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 SETTLED_S: Final = 120.0
 """Virtual seconds within which there is one primary again, and all nodes have the same rows."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.reference.database import Database, Entry
-from fuzzfarm.targets.world.hosts import Host
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hosts import Host
 
 
 class Node(Protocol):

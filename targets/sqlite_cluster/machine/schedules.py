@@ -7,8 +7,8 @@ from hypothesis.stateful import rule
 
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import STEP_S
 from fuzzfarm.targets.sqlite_cluster.machine.steps import HOSTS, LONG_S, Steps
-from fuzzfarm.targets.world.hosts import Host
-from fuzzfarm.targets.world.marks import mark
+from fuzzfarm.targets.toolkit.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.marks import mark
 
 SLOW_S = 0.2
 """Virtual seconds that all takes on a slow network; an answer has four ways to go."""

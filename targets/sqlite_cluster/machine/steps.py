@@ -7,10 +7,10 @@ from typing import Any, ClassVar
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import Cluster
-from fuzzfarm.targets.world.hosts import Host
-from fuzzfarm.targets.world.marks import mark
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.marks import mark
 
 HOSTS = st.integers(0, 4)
 LONG_S = 30.0

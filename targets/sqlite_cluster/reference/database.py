@@ -7,7 +7,7 @@ import pathlib
 import sqlite3
 from typing import Any, Final
 
-from fuzzfarm.targets import faults
+from fuzzfarm.targets.toolkit import faults
 
 _TABLES: Final = """
 CREATE TABLE IF NOT EXISTS log (number INTEGER PRIMARY KEY, epoch INTEGER, key TEXT, value TEXT);

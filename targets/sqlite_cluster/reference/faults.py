@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets.kinds import Fault
+from fuzzfarm.targets.toolkit.kinds import Fault
 
 FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
     {

@@ -14,10 +14,10 @@ import math
 from collections.abc import Mapping
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets import faults
 from fuzzfarm.targets.gossip.reference import node as gossip
 from fuzzfarm.targets.sqlite_cluster.reference.ballots import Ballots, Candidacy
 from fuzzfarm.targets.sqlite_cluster.reference.database import Database, Entry
+from fuzzfarm.targets.toolkit import faults
 
 PORT: Final = 5001
 CLAIM: Final = "sqlite:primary"

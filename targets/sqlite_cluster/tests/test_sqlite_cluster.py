@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster.machine import machine
 from fuzzfarm.targets.sqlite_cluster.reference.faults import FAULTS
 from fuzzfarm.targets.sqlite_cluster.subjects import reference
 from fuzzfarm.targets.tests import machines
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FIRST = {"number": 0}
 ALONE = ("cut_off", {"number": 0, "seconds": 30.0})

@@ -9,10 +9,7 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
-from fuzzfarm.targets import faults
-from fuzzfarm.targets.errors import FarmError, MissingError
 from fuzzfarm.targets.mysql.reference.results import ServerError, check_error
-from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.sqlite_cluster import server
 from fuzzfarm.targets.sqlite_cluster.endpoint import MOST_BYTES
 from fuzzfarm.targets.sqlite_cluster.failover import SCENARIOS, check, scenarios
@@ -20,6 +17,9 @@ from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy, count_
 from fuzzfarm.targets.sqlite_cluster.failover.cluster import Cluster
 from fuzzfarm.targets.sqlite_cluster.queries import MOST_ROW_BYTES
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation, reference
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 INSERT = "INSERT INTO rows (`key`, value) VALUES (%s, %s)"
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import differential, generator, hostile, limits
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import Budget, Outcome

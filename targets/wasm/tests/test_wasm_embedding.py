@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets import drawing
-from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import embedding, generator, grammar, load, proposals
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import HOST, Budget, Outcome

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets import faults, resource
-from fuzzfarm.targets.kinds import Fuzz
-from fuzzfarm.targets.oracles import Violation
-from fuzzfarm.targets.registry import load as load_reference
+from fuzzfarm.targets.discovery.registry import load as load_reference
+from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit.kinds import Fuzz
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import TARGET, differential, embedding, limits, load
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.module import (

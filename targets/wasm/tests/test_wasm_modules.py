@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets import drawing
+from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.wasm import generator, grammar, hostile, leb, operations
 from fuzzfarm.targets.wasm.decoder import decode, sections
 from fuzzfarm.targets.wasm.encoder import encode

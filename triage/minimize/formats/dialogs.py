@@ -1,6 +1,6 @@
 """Dialogs with a server made small: messages are dropped, merged with their neighbour, shortened.
 
-Their text is that of `fuzzfarm.targets.wire.dialogs`; how long it is does not matter.
+Their text is that of `fuzzfarm.targets.toolkit.wire.dialogs`; how long it is does not matter.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.wire.dialogs import Dialog, read, write
+from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, read, write
 from fuzzfarm.triage.minimize.formats import pieces
 from fuzzfarm.triage.minimize.passes.numbers import ascii_counts, ascii_lengths, ascii_numbers
 from fuzzfarm.triage.minimize.passes.sequences import blocks, cut_head, cut_tail, pairs, windows

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.targets import rows
+from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.triage.minimize.passes.sequences import blocks, windows
 from fuzzfarm.triage.minimize.problem import Pass, Problem, compose
 from fuzzfarm.triage.minimize.search import shortlex
@@ -25,13 +25,13 @@ class Rows:
 
     def parse(self, case: bytes) -> Inputs:
         """The inputs; a single one stands for itself."""
-        return rows.split(case)
+        return input_sequences.split(case)
 
     def dumps(self, shape: Inputs) -> bytes:
         """The row as text; ValueError for none at all."""
         if not shape:
             raise ValueError("a row has inputs")
-        return rows.joined(shape)
+        return input_sequences.joined(shape)
 
     def order(self, case: bytes) -> Any:
         """A key that is less for fewer inputs, and then for smaller ones; None for no row."""

@@ -15,8 +15,8 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.reports.bench.choices import referee
-from fuzzfarm.targets import vocabulary
-from fuzzfarm.targets.kinds import Inputs, Machine, Subject
+from fuzzfarm.targets.toolkit import vocabulary
+from fuzzfarm.targets.toolkit.kinds import Inputs, Machine, Subject
 
 
 def main(arguments: list[str]) -> int:

@@ -1,6 +1,6 @@
 """Target jsonfast: bytes are read as JSON, or refused with the documented error."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

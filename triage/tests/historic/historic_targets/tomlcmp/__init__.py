@@ -1,6 +1,6 @@
 """Target tomlcmp: what the standard library refuses as TOML is refused."""
 
-from fuzzfarm.targets.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
     subjects={

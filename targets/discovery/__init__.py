@@ -1,0 +1,1 @@
+"""Finds targets, resolves selections, and checks requirements and the target contract."""

@@ -1,0 +1,131 @@
+"""A selection as people write it, `target[:check][@subject[==version]]`, taken apart.
+
+A subject is written by its name or a glob, or by the name of a package, which means all subjects
+that come from it; `+FAULT` after it plants a fault, and `name://ARGUMENT` says what it is made of.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import ipaddress
+import pathlib
+import re
+import urllib.parse
+from collections.abc import Iterable
+
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Spelled, spelled
+
+FORM = "write target[:check][@subject[==version]], e.g. resp, 'resp:*', resp:parse@redis-py==5.0.0"
+_PART = re.compile(r"[A-Za-z0-9_.*?\[\]!-]+")
+_GLOB = re.compile(r"[*?\[]")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Pattern:
+    """A selection as written; `check` and `subject` are None when left out."""
+
+    text: str
+    target: str
+    check: str | None = None
+    subject: str | None = None
+    version: str | None = None
+    fault: str = ""
+    argument: str = ""
+    suites: bool = False
+    """Whether suites are meant even where their names are not written out."""
+
+
+def parse(text: str) -> Pattern:
+    """The parts of one selection; FarmError when it is malformed."""
+    left, at, right = text.partition("@")
+    target, colon, check = left.partition(":")
+    if not text.strip():
+        raise FarmError(f"the selection is empty: {FORM}")
+    if not target:
+        raise _malformed(text, "it names no target")
+    if (colon and not check) or (at and not right):
+        raise _malformed(text, f"nothing follows {':' if colon and not check else '@'!r}")
+    for part in (target, check):
+        if part and _PART.fullmatch(part) is None:
+            raise _malformed(text, f"{part!r} is no name or glob")
+    if not at:
+        return Pattern(text, target, check or None)
+    if "://" in right:
+        made = spelled(right)
+        return Pattern(text, target, check or None, made.name, argument=_argument(text, made))
+    subject, pin, version = right.partition("==")
+    subject, plus, fault = subject.partition("+")
+    if plus and (pin or _PART.fullmatch(fault) is None):
+        raise _malformed(text, "a fault is planted in a reference: +NAME, and no version")
+    if not (plus and not subject) and _PART.fullmatch(subject) is None:
+        raise _malformed(text, f"{subject!r} is no subject (a pin is exact: ==VERSION)")
+    pinned = _version(text, version) if pin else None
+    return Pattern(text, target, check or None, subject or None, pinned, fault)
+
+
+def with_fault(text: str, fault: str) -> str:
+    """The selection with this fault planted; FarmError when it pins a version."""
+    pattern = parse(text)
+    if pattern.fault or pattern.argument or pattern.version:
+        raise FarmError(f"--fault {fault} is for a reference subject: {text!r} selects another")
+    return f"{text}+{fault}" if "@" in text else f"{text}@+{fault}"
+
+
+def names_in(texts: Iterable[str]) -> set[str] | None:
+    """Names of the targets that the selections write out; None when one has a glob there."""
+    names = {parse(text).target for text in texts}
+    return None if any(map(is_glob, names)) else names
+
+
+def is_path(text: str) -> bool:
+    """Whether a selection is the path of a file of tests, maybe with the name of one behind it."""
+    path = text.partition("::")[0]
+    if "://" in path:  # the name of a job, such as pytest:tests@suite://test_x.py
+        return False
+    return path.endswith(".py") or ("/" in path and "@" not in path and pathlib.Path(path).exists())
+
+
+def is_glob(part: str) -> bool:
+    """Whether a part of a selection can match more than one name."""
+    return _GLOB.search(part) is not None
+
+
+def _version(text: str, version: str) -> str:
+    if not version:
+        raise _malformed(text, "no version follows '=='")
+    from packaging.version import InvalidVersion, Version
+
+    try:
+        return str(Version(version))
+    except InvalidVersion:
+        raise _malformed(text, f"{version!r} is no version (a pin is exact: ==1.2.3)") from None
+
+
+def _argument(text: str, made: Spelled) -> str:
+    """What follows `name://`; of `tcp` the address of a server on this machine, in one form."""
+    if _PART.fullmatch(made.name) is None or not made.argument:
+        raise _malformed(text, "write name://ARGUMENT, e.g. tcp://127.0.0.1:6379")
+    return _address(text, f"tcp://{made.argument}") if made.name == "tcp" else made.argument
+
+
+def _address(text: str, url: str) -> str:
+    example = "write @tcp://127.0.0.1:6379"
+    try:
+        parts = urllib.parse.urlsplit(url)
+        host, port = parts.hostname, parts.port
+    except ValueError:
+        host, port = None, None
+    if not host or not port or parts.path or parts.query or parts.username is not None:
+        raise FarmError(f"malformed address in {text!r}: {example}")
+    try:
+        loopback = host == "localhost" or ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        loopback = False
+    if not loopback:
+        raise FarmError(f"{text!r}: the farm attacks only this machine, not {host}: {example}")
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def _malformed(text: str, reason: str) -> FarmError:
+    return FarmError(f"malformed selection {text!r}: {reason}: {FORM}")

@@ -1,0 +1,301 @@
+"""Finds what a selection means: checks on subjects, among the targets that there are."""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import fnmatch
+import re
+from collections.abc import Collection, Iterable
+
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Check, Subject, Suite, for_check, spelled
+
+_LISTED = 8
+"""Names that an error message lists when none is near."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Selected:
+    """One check on one subject. `named`: target and subject were written out, without globs."""
+
+    found: Found
+    check_name: str
+    check: Check
+    subject_name: str
+    """Subject as spelled: with the fault that is planted in it, or what it is made of."""
+    subject: Subject
+    version: str | None = None
+    named: bool = False
+
+    @property
+    def name(self) -> str:
+        """The selection of exactly this, e.g. `resp:parse@redis-py==8.1.0`."""
+        pin = f"=={self.version}" if self.version else ""
+        return f"{self.found.name}:{self.check_name}@{self.subject_name}{pin}"
+
+
+def select(texts: Iterable[str], registry: Registry, *, suites: bool = False) -> list[Selected]:
+    """What the selections mean, each once, in the order written; FarmError if one means nothing.
+    With `suites` also those whose names are not written out, which is more than a run takes."""
+    selected: dict[str, Selected] = {}
+    for text in texts:
+        for item in _expand(dataclasses.replace(parse(text), suites=suites), registry):
+            earlier = selected.setdefault(item.name, item)
+            if item.named and not earlier.named:
+                selected[item.name] = item
+    return list(selected.values())
+
+
+def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
+    pattern = dataclasses.replace(pattern, target=_cased(pattern.target, registry.found))
+    targets = _targets(pattern, registry)
+    if pattern.check is not None:
+        names = {name for found in targets for name in found.target.checks}
+        check_name = _cased(pattern.check, names)
+        _must_match(check_name, names, f"check of {_those(targets)}:")
+        pattern = dataclasses.replace(pattern, check=check_name)
+    pattern = _of_server(pattern, targets)
+    if pattern.argument:
+        _must_take(pattern, targets)
+    elif pattern.subject is not None:
+        subjects = [item for found in targets for item in found.target.subjects.items()]
+        packages = {item.package for _, item in subjects if item.package is not None}
+        if not any(same_package(pattern.subject, package) for package in packages):
+            names = {name for name, _ in subjects}
+            subject = _cased(pattern.subject, names)
+            _must_match(subject, names, f"subject of {_those(targets)}:")
+            pattern = dataclasses.replace(pattern, subject=subject)
+    for found in targets:
+        if pattern.fault and pattern.fault not in found.target.faults:
+            _must_match(pattern.fault, set(found.target.faults), f"fault of {found.name}:", most=99)
+    selected = [
+        item
+        for found in targets
+        for check_name, check in found.target.checks.items()
+        if _is_wanted(pattern, check_name, check)
+        for item in _on_subjects(pattern, found, check_name, check)
+    ]
+    if not selected:
+        if too_old := _unsupported(pattern, targets):
+            raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin one that fits")
+        if suites := _suites_of(pattern, targets):
+            raise FarmError(
+                f"{pattern.text!r} selects only suites, and they run when named: {suites}"
+            )
+        applies = "; ".join(
+            f"{found.name}:{name} is for {', '.join(applicable(found, check))}"
+            for found in targets
+            for name, check in found.target.checks.items()
+            if pattern.check is None or fnmatch.fnmatchcase(name, pattern.check)
+        )
+        raise FarmError(f"{pattern.text!r} selects nothing: {applies or FORM}")
+    return selected
+
+
+def _suites_of(pattern: Pattern, targets: list[Found]) -> str:
+    """Selections of the suites that the pattern would mean if they ran unnamed."""
+    wide = dataclasses.replace(pattern, suites=True)
+    return ", ".join(
+        f"{found.name}:{name}"
+        for found in targets
+        for name, check in found.target.checks.items()
+        if _is_wanted(wide, name, check) and _on_subjects(wide, found, name, check)
+    )
+
+
+def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
+    """Whether a selection means a check: one that runs takes a suite only by its full name."""
+    wanted = pattern.check
+    if isinstance(check, Suite) and not pattern.suites:
+        return wanted == name
+    return wanted is None or fnmatch.fnmatchcase(name, wanted)
+
+
+def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
+    """The address of a server of the project's, where the pattern has its name."""
+    name = pattern.subject
+    if name is None or pattern.argument or is_glob(name):
+        return pattern
+    if any(name in found.target.subjects for found in targets):
+        return pattern
+    entry = attached_servers.named(name)
+    if entry is None or all(found.name != entry.target for found in targets):
+        return pattern
+    return parse(
+        f"{pattern.target}{f':{pattern.check}' if pattern.check else ''}@tcp://{entry.address}"
+    )
+
+
+def _cased(part: str, names: Collection[str]) -> str:
+    """The name that is meant where only the case of letters differs; else `part`."""
+    same = [name for name in names if name.casefold() == part.casefold()]
+    return same[0] if len(same) == 1 and part not in names else part
+
+
+def _must_take(pattern: Pattern, targets: list[Found]) -> None:
+    """FarmError unless one of the targets has a subject that is made of such an argument."""
+    known = {
+        f"{name}://{item.argument}"
+        for found in targets
+        for name, item in found.target.subjects.items()
+        if item.argument
+    }
+    if not any(spelled(text).name == pattern.subject for text in known):
+        takes = f"takes {', '.join(sorted(known))}" if known else "takes nothing of this kind"
+        raise FarmError(
+            f"{pattern.text!r}: {_those(targets)} {takes}: select a subject: "
+            f"{', '.join(name for found in targets for name in found.target.subjects)}"
+        )
+
+
+def _targets(pattern: Pattern, registry: Registry) -> list[Found]:
+    """The targets that the first part means; one that fails on purpose only when written out."""
+    broken = {item.name: item.error for item in registry.broken}
+    if not is_glob(pattern.target):
+        if pattern.target in broken:
+            raise broken[pattern.target]
+        if pattern.target in registry.found:
+            return [registry.found[pattern.target]]
+    matching = [
+        found for name, found in registry.found.items() if fnmatch.fnmatchcase(name, pattern.target)
+    ]
+    targets = [found for found in matching if not found.target.on_purpose]
+    if matching and not targets:
+        raise FarmError(
+            f"{pattern.target!r} matches only {_those(matching)}, which fails on purpose: "
+            "write its name out"
+        )
+    if not targets:
+        try:
+            _must_match(pattern.target, set(registry.found), "target")
+        except FarmError as error:
+            causes = "".join(f"; broken: {item.error}" for item in registry.broken)
+            raise FarmError(f"{error}{causes}") from None
+    return targets
+
+
+def applicable(found: Found, check: Check) -> list[str]:
+    """Names of the subjects that the check is for, the target's default first."""
+    return [name for name in found.target.subjects if name in (check.subjects or (name,))]
+
+
+def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) -> list[Selected]:
+    subjects = found.target.subjects
+    names = [name for name in applicable(found, check) if _is_meant(pattern, found, name)]
+    if pattern.subject is None or is_glob(pattern.subject):
+        # What needs an argument has nothing to run on without one.
+        names = [name for name in names if not subjects[name].argument]
+    if pattern.subject is None:
+        default = next((name for name, item in subjects.items() if not item.argument), None)
+        names = [name for name in names[:1] if not pattern.fault or name == default]
+    if pattern.version is not None:
+        names = [name for name in names if _has_versions(pattern, found, name)]
+    named = (
+        not is_glob(pattern.target) and pattern.subject is not None and not is_glob(pattern.subject)
+    )
+    return [
+        Selected(
+            found,
+            check_name,
+            check,
+            _spelling(pattern, name),
+            for_check(found.target.subject(_spelling(pattern, name)), name, check),
+            pattern.version,
+            named,
+        )
+        for name in names
+    ]
+
+
+def _is_meant(pattern: Pattern, found: Found, name: str) -> bool:
+    """Whether the pattern means this subject: by its name, or else by its package."""
+    wanted, subject = pattern.subject, found.target.subjects[name]
+    if pattern.fault and subject.package is not None:
+        return False
+    if wanted is None or fnmatch.fnmatchcase(name, wanted):
+        return True
+    if is_glob(wanted) or wanted in found.target.subjects:
+        return False
+    by_package = subject.package is not None and same_package(subject.package, wanted)
+    return by_package and (pattern.version is None or _supports(subject, pattern.version))
+
+
+def _supports(subject: Subject, version: str) -> bool:
+    """Whether what the subject requires of its own package allows the version."""
+    from packaging.requirements import Requirement  # as below: a run begins sooner without it
+
+    needed = [Requirement(text) for text in subject.requires if ":" not in text]
+    return all(
+        item.specifier.contains(version, prereleases=True)
+        for item in needed
+        if subject.package is not None and same_package(item.name, subject.package)
+    )
+
+
+def _unsupported(pattern: Pattern, targets: list[Found]) -> str:
+    """What subjects of the named package require of it, when the pinned version is the reason."""
+    if pattern.version is None or pattern.subject is None:
+        return ""
+    from packaging.requirements import Requirement
+
+    needs = {
+        f"{name} of {found.name} needs {text}"
+        for found in targets
+        for name, item in found.target.subjects.items()
+        if item.package is not None and same_package(item.package, pattern.subject)
+        if not _supports(item, pattern.version)
+        for text in item.requires
+        if ":" not in text and same_package(Requirement(text).name, item.package)
+    }
+    return ", ".join(sorted(needs))
+
+
+def same_package(one: str, other: str) -> bool:
+    """Whether two names mean the same distribution (`Zope.Interface`, `zope-interface`)."""
+    return _canonical(one) == _canonical(other)
+
+
+def _canonical(package: str) -> str:
+    """The name as indexes write it."""
+    return re.sub(r"[-_.]+", "-", package).lower()
+
+
+def _spelling(pattern: Pattern, name: str) -> str:
+    if pattern.argument:
+        return f"{name}://{pattern.argument}"
+    return f"{name}+{pattern.fault}" if pattern.fault else name
+
+
+def _has_versions(pattern: Pattern, found: Found, subject_name: str) -> bool:
+    """Whether a pin makes sense; a subject written out that has no package is a FarmError."""
+    if found.target.subjects[subject_name].package is not None:
+        return True
+    if pattern.subject is not None and is_glob(pattern.subject):
+        return False
+    raise FarmError(
+        f"{pattern.text!r}: subject {subject_name} of {found.name} comes from no package and has "
+        f"no versions: leave out =={pattern.version}"
+    )
+
+
+def _must_match(glob: str, names: set[str], what: str, most: int = _LISTED) -> None:
+    if any(fnmatch.fnmatchcase(name, glob) for name in names):
+        return
+    near = difflib.get_close_matches(glob, sorted(names), n=3, cutoff=0.5)
+    if near:
+        hint = f"did you mean {' or '.join(near)}?"
+    elif len(names) > most:
+        hint = f"there are {len(names)}."
+    else:
+        hint = f"there are: {', '.join(sorted(names))}." if names else "there are none."
+    shown = "" if most > _LISTED else " 'fuzz list' shows them all"
+    raise FarmError(f"unknown {what} {glob!r}: {hint}{shown}")
+
+
+def _those(targets: list[Found]) -> str:
+    names = [found.name for found in targets]
+    return ", ".join(names) if len(names) <= _LISTED else f"{len(names)} targets"

@@ -1,0 +1,1 @@
+"""The building blocks of targets: kinds of checks, oracles, grammars and simulated networks."""

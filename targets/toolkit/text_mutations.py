@@ -1,0 +1,81 @@
+"""Changes that suit any textual input, and that neither a grammar nor changed bytes lead to.
+
+Python's `int`, `float`, `isdigit`, `strip`, `lower` and `\\d` take more than formats allow. No
+branch of a subject tells of that, and none tells of a part that comes a thousand times.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.grammar import words
+
+ZEROS: Final = (0x660, 0x6F0, 0x966, 0xFF10, 0x1D7CE)
+"""Code points of zero in other scripts, whose digits `int` takes."""
+ALMOST_DIGITS: Final = "\u00b2\u00b9\u2460\u00bd\u2167"
+"""Letters that `isdigit` or `isnumeric` takes, and `int` does not."""
+BLANKS: Final = "\t\n\x0b\x0c\x1c\x1f\x85\xa0\u2028\u3000"
+"""Letters that `strip` and `split` take for white space."""
+FOLDED: Final = {"k": "\u212a", "s": "\u017f", "i": "\u0131\u0130"}
+"""Letter of ASCII → letters that become it when case is ignored."""
+_BEFORE: Final = ("+", "-", "0", "0x", "0o", "0b", " ", "_", ".", "--")
+_BEHIND: Final = ("_", ".", ".0", "e0", "e999", "j", " ", "\n")
+_NUMBER: Final = re.compile(rb"(?:(?<=\\[uUx])|(?<=%))[0-9a-fA-F]+|[0-9]+")
+_BLANK_OR_FOLDED: Final = re.compile(rb"[ ksiKSI]")
+_CLOSING: Final = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
+
+
+def odd_number(draw: Draw, digits: str) -> str:
+    """Another spelling of a number of one digit or more, which a careless reader takes."""
+    at = draw.integer(0, len(digits) - 1)
+    match draw.integer(0, 7):
+        case 0 | 1:
+            zero = draw.choice(ZEROS)
+            other = {ord("0") + value: zero + value for value in range(10)}
+            return digits[:at] + digits[at:].translate(other)
+        case 2:
+            return digits[:at] + draw.choice(ALMOST_DIGITS) + digits[at + 1 :]
+        case 3:
+            return f"{digits[:at] or 0}_{digits[at:]}"
+        case 4:  # of the same width, as escapes and dates need it
+            return digits[:at] + draw.choice("_+- ") + digits[at + 1 :]
+        case 5:  # an odd count, where digits come in pairs
+            return digits[:at] + digits[at] * draw.choice((0, 2)) + digits[at + 1 :]
+    return draw.choice(_BEFORE) + digits if draw.chance(0.6) else digits + draw.choice(_BEHIND)
+
+
+def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
+    """The input with one such change, in at most `max_size` bytes; unchanged where none fits."""
+    if draw.chance(0.1):  # seldom: long inputs are slow
+        return _grown(draw, data, max_size)[:max_size]
+    pattern = _NUMBER if draw.chance(0.75) else _BLANK_OR_FOLDED
+    places = list(pattern.finditer(data, 0, 4096))
+    if not places:
+        return data[:max_size]
+    place = draw.choice(places)
+    old = place[0].decode()
+    if pattern is _NUMBER:
+        new = odd_number(draw, old)
+    else:
+        new = draw.choice(FOLDED.get(old.lower(), BLANKS))
+    is_latin = max(new, default="") <= "\xff" and draw.chance(0.3)  # as headers of HTTP are
+    spelled = new.encode("latin-1" if is_latin else "utf-8")
+    return (data[: place.start()] + spelled + data[place.end() :])[:max_size]
+
+
+def _grown(draw: Draw, data: bytes, max_size: int) -> bytes:
+    """The input with a few tokens repeated up to 8,192 times; a bracket is closed as often."""
+    tokens = words(data[:1024])
+    if not tokens:
+        return data
+    first = draw.integer(0, len(tokens) - 1)
+    chosen = tokens[first : first + draw.integer(1, 4)]
+    start, part = sum(map(len, tokens[:first])), b"".join(chosen)
+    closing = b"".join(_CLOSING.get(token, b"") for token in reversed(chosen))
+    end = data.find(closing[:1], start + len(part))
+    if end < 0 or closing[:1] in part:
+        end, closing = len(data), b""
+    times = min(1 << draw.integer(4, 13), (max_size - len(data)) // len(part + closing))
+    return data[:start] + part * times + data[start:end] + closing * times + data[end:]

@@ -1,0 +1,204 @@
+"""Hosts in network namespaces of their own: whatever they send passes a switch in this process.
+
+A cut or slow link then does to a stream what it does in a machine room: the kernel sends again,
+waits longer each time, and gives up. It takes the right to make namespaces, which root mostly has.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import ctypes
+import fcntl
+import os
+import random
+import socket
+import struct
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.toolkit.world.hosts import World
+from fuzzfarm.targets.toolkit.world.loop import Lives
+from fuzzfarm.targets.toolkit.world.network import Address, Link, Network
+from fuzzfarm.targets.toolkit.world.real_sockets import Edge, RealLoop, RealWorld
+from fuzzfarm.targets.toolkit.world.streams import Stream
+
+NETWORK: Final = "198.51.100"
+"""Beginning of all addresses: a range for examples, which no machine has."""
+_LIBC: Final = ctypes.CDLL(None, use_errno=True)
+_CLONE_NEWNET: Final = 0x40000000
+_HERE: Final = "/proc/thread-self/ns/net"
+_SET_ADDRESS, _SET_MASK, _SET_FLAGS, _SET_SIZE = 0x8916, 0x891C, 0x8914, 0x8922
+"""Numbers of the kernel's requests SIOCSIFADDR, …NETMASK, …FLAGS and …MTU."""
+_MAKE_TUNNEL: Final = 0x400454CA
+"""Number of the request TUNSETIFF."""
+_PACKETS_ONLY: Final = 0x0001 | 0x1000
+"""Flags IFF_TUN and IFF_NO_PI: IP packets, with nothing before them."""
+_UP: Final = 0x1
+_LARGEST: Final = 65_535
+"""Bytes of the largest packet: a datagram is never cut into several."""
+_UDP: Final = 17
+"""Number of the protocol in an IP packet."""
+
+
+class Namespace:
+    """A network of one host, whose packets are read from and written to `tunnel`."""
+
+    def __init__(self, address: str) -> None:
+        home = os.open(_HERE, os.O_RDONLY)
+        try:
+            _call(_LIBC.unshare(_CLONE_NEWNET))
+            try:
+                self.tunnel = _tunnel(address)
+                self._itself = os.open(_HERE, os.O_RDONLY)
+            finally:
+                _call(_LIBC.setns(home, _CLONE_NEWNET))
+        finally:
+            os.close(home)
+
+    @contextlib.contextmanager
+    def entered(self) -> Iterator[None]:
+        """Make sockets here, for as long as it lasts."""
+        home = os.open(_HERE, os.O_RDONLY)
+        try:
+            _call(_LIBC.setns(self._itself, _CLONE_NEWNET))
+            try:
+                yield
+            finally:
+                _call(_LIBC.setns(home, _CLONE_NEWNET))
+        finally:
+            os.close(home)
+
+    def close(self) -> None:
+        """Let the kernel remove it, once its sockets are closed."""
+        os.close(self.tunnel)
+        os.close(self._itself)
+
+
+def _call(result: int) -> None:
+    if result:
+        number = ctypes.get_errno()
+        raise OSError(number, os.strerror(number))
+
+
+def _tunnel(address: str) -> int:
+    """Descriptor of a new interface with this address in the namespace that was entered."""
+    tunnel = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
+    try:
+        fcntl.ioctl(tunnel, _MAKE_TUNNEL, struct.pack("16sH22x", b"way", _PACKETS_ONLY))
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
+            for request, value in ((_SET_ADDRESS, address), (_SET_MASK, "255.255.255.0")):
+                packed = struct.pack(
+                    "16sHH4s8x", b"way", socket.AF_INET, 0, socket.inet_aton(value)
+                )
+                fcntl.ioctl(control, request, packed)
+            fcntl.ioctl(control, _SET_SIZE, struct.pack("16si", b"way", _LARGEST))
+            for name in (b"lo", b"way"):
+                fcntl.ioctl(control, _SET_FLAGS, struct.pack("16sH", name, _UP))
+    except OSError:
+        os.close(tunnel)
+        raise
+    return tunnel
+
+
+class ApartLoop(RealLoop):
+    """An event loop whose sockets are in the namespaces of their hosts."""
+
+    def new_socket(self, kind: socket.SocketKind, port: int) -> socket.socket:
+        """A socket of the host that the running code belongs to. OSError when its port is taken."""
+        network = self._network
+        assert isinstance(network, Switch)
+        with network.namespace(network.resolve(None)).entered():
+            made = super().new_socket(kind, port)
+        if kind is socket.SOCK_STREAM:  # who is cut off gives up after as long as in other worlds
+            patience_ms = int(1000 * Stream.PATIENCE_S)
+            made.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, patience_ms)
+        return made
+
+    def close(self) -> None:
+        """Close the loop, all sockets, and the namespaces."""
+        if not self.is_closed():
+            assert isinstance(self.network, Switch)
+            self.network.close()
+        super().close()
+
+
+class Switch(Edge):
+    """All packets between hosts pass here, and meet what their link does."""
+
+    def __init__(self, loop: ApartLoop, chance: random.Random) -> None:
+        super().__init__(loop, chance)
+        self._hosts: dict[str, Namespace] = {}
+
+    def namespace(self, address: str) -> Namespace:
+        """The network of the host that has an address."""
+        found = self._hosts.get(address)
+        if found is None:
+            found = self._hosts[address] = Namespace(address)
+            assert isinstance(self.loop, ApartLoop)
+            nobody = contextvars.Context()  # the host may be dead when others send to it
+            nobody.run(self.loop.add_reader, found.tunnel, self._take, found.tunnel)
+        return found
+
+    def send(self, source: Address, target: Address, data: bytes) -> None:
+        """Send a datagram. OSError when the host itself cannot."""
+        self.begin(source, target, data)
+        self._arrive(source, target, data)
+
+    def _take(self, tunnel: int) -> None:
+        """Read the packets that a host has sent."""
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                packet = os.read(tunnel, _LARGEST)
+                source, target = map(socket.inet_ntoa, (packet[12:16], packet[16:20]))
+                if target in self._hosts:
+                    for delay_s in self._fate(self.way(source, target), packet):
+                        self._pass(delay_s, target, packet)
+
+    def _fate(self, link: Link, packet: bytes) -> tuple[float, ...]:
+        """Seconds behind which a packet arrives, for each time that it does."""
+        if packet[9] == _UDP:
+            return self.arrivals(link)
+        is_lost = link.is_cut or (link.loss and self._chance.random() < link.loss)
+        return () if is_lost else (self._delay_s(link),)
+
+    def _pass(self, delay_s: float, target: str, packet: bytes) -> None:
+        if delay_s:
+            self.loop.post(delay_s, self._give, target, packet)
+        else:
+            self._give(target, packet)
+
+    def _give(self, target: str, packet: bytes) -> None:
+        with contextlib.suppress(BlockingIOError):  # a queue that is full drops, as ever
+            os.write(self._hosts[target].tunnel, packet)
+
+    def close(self) -> None:
+        """Remove all namespaces."""
+        for host in self._hosts.values():
+            self.loop.remove_reader(host.tunnel)
+            host.close()
+        self._hosts.clear()
+
+
+class ApartWorld(RealWorld):
+    """Hosts in namespaces of their own, in real time. OSError where none can be made."""
+
+    where = "between network namespaces"
+    """Place of its sockets, in words."""
+
+    def _make(self, chance: random.Random) -> tuple[Lives, Network]:
+        Namespace(f"{NETWORK}.254").close()
+        loop = ApartLoop()
+        return loop, Switch(loop, chance)
+
+    def new_address(self) -> str:
+        """An address that no other host of this world had."""
+        return f"{NETWORK}.{World.new_address(self).rpartition('.')[2]}"
+
+
+def real_world(seed: int = 0) -> RealWorld:
+    """A world on real sockets: in namespaces where this machine allows it, or else on loopback."""
+    try:
+        return ApartWorld(seed)
+    except OSError:
+        return RealWorld(seed)

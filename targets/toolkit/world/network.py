@@ -1,0 +1,270 @@
+"""A network in memory: links between hosts that delay, lose, double, cut and refuse."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import copy
+import dataclasses
+import errno
+import random
+from collections.abc import Callable, Iterable
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
+from fuzzfarm.targets.toolkit.world.streams import Listener, Stream
+
+Address = tuple[str, int]
+"""Address of a host, and port."""
+LOCAL: Final = frozenset({"", "localhost", "127.0.0.1", "0.0.0.0", "::", "::1"})
+"""Names by which a host calls itself."""
+FIRST_PORT: Final = 40_000
+"""Port that a socket gets which asks for none."""
+
+
+@dataclasses.dataclass(slots=True)
+class Link:
+    """The way from one host to another, in this direction."""
+
+    delay_s: float = 0.001
+    spread_s: float = 0.0
+    """Up to so much is added by chance, so that datagrams pass one another."""
+    loss: float = 0.0
+    """Part of the datagrams that is lost by chance, from 0 to 1."""
+    is_cut: bool = False
+    """Nothing arrives, and the sender does not notice."""
+    refuses: bool = False
+    """Sending raises an error: the host knows that there is no way."""
+    lose: int = 0
+    """So many datagrams are lost next."""
+    double: int = 0
+    """So many datagrams arrive twice, next."""
+
+
+class Network:
+    """All links of a world, and the sockets at their ends."""
+
+    def __init__(self, loop: Lives, chance: random.Random) -> None:
+        self.loop = loop
+        self.usual = Link()
+        """The link between two hosts for which nothing else was said."""
+        self.most_bytes = 65_507
+        """Size of the largest datagram."""
+        self.datagrams = 0
+        self.sent_bytes = 0
+        """Datagrams that were sent so far, and bytes in them and in streams."""
+        self.names: dict[str, str] = {}
+        """Name of a host → its address."""
+        self._chance = chance
+        self._links: dict[tuple[str, str], Link] = {}
+        self._bound: dict[Address, Datagrams] = {}
+        self._listening: dict[Address, Listener] = {}
+        self._ports = FIRST_PORT
+
+    def link(self, source: str, target: str) -> Link:
+        """The link between two addresses, to be changed."""
+        return self._links.setdefault((source, target), copy.copy(self.usual))
+
+    def way(self, source: str, target: str) -> Link:
+        """The link between two addresses as it is."""
+        return self._links.get((source, target), self.usual)
+
+    def cut(self, sources: Iterable[str], targets: Iterable[str]) -> None:
+        """Let nothing through from the first addresses to the others; the way back stays open."""
+        targets = list(targets)
+        for source in sources:
+            for target in targets:
+                if source != target:
+                    self.link(source, target).is_cut = True
+
+    def part(self, *groups: Iterable[str]) -> None:
+        """Let nothing through between groups of addresses."""
+        sides = [list(group) for group in groups]
+        for side in sides:
+            self.cut(side, [address for other in sides if other is not side for address in other])
+
+    def heal(self) -> None:
+        """Let all links be as usual."""
+        self._links.clear()
+
+    def resolve(self, name: str | bytes | None) -> str:
+        """The address of a host, which may be told by name. OSError when there is none."""
+        text = name.decode() if isinstance(name, bytes) else name or ""
+        if text in LOCAL:
+            return self._life().address
+        if text in self.names.values():
+            return text
+        if text not in self.names:
+            raise OSError(errno.EHOSTUNREACH, f"there is no host {text!r}")
+        return self.names[text]
+
+    # Datagrams
+
+    def bind(
+        self, protocol: Any, local: tuple[str, int] | None, remote: tuple[str, int] | None
+    ) -> Datagrams:
+        """A socket for datagrams. OSError when its port is taken."""
+        address = self._free(self._bound, 0 if local is None else local[1])
+        peer = None if remote is None else (self.resolve(remote[0]), remote[1])
+        made = self._bound[address] = Datagrams(self, protocol, address, peer)
+        return made
+
+    def send(self, source: Address, target: Address, data: bytes) -> None:
+        """Send a datagram. OSError when the host itself cannot."""
+        for delay_s in self.arrivals(self.begin(source, target, data)):
+            self.loop.post(delay_s, self._arrive, source, target, data)
+
+    def begin(self, source: Address, target: Address, data: bytes) -> Link:
+        """The link that a datagram takes. OSError when the host itself cannot send it."""
+        link = self._links.get((source[0], target[0]), self.usual)
+        if len(data) > self.most_bytes:
+            raise OSError(errno.EMSGSIZE, "Message too long")
+        if link.refuses:
+            raise OSError(errno.ENETUNREACH, "Network is unreachable")
+        self.datagrams += 1
+        self.sent_bytes += len(data)
+        return link
+
+    def arrivals(self, link: Link) -> tuple[float, ...]:
+        """Seconds behind which the next datagram on a link arrives, for each time that it does."""
+        if link.is_cut:
+            return ()
+        if link.lose:
+            link.lose -= 1
+            return ()
+        if link.loss and self._chance.random() < link.loss:
+            return ()
+        if not link.double:
+            return (self._delay_s(link),)
+        link.double -= 1
+        return (self._delay_s(link), 2 * self._delay_s(link))
+
+    def _arrive(self, source: Address, target: Address, data: bytes) -> None:
+        """Whoever has the address by now gets it."""
+        found = self._bound.get(target)
+        if found is not None:
+            found.receive(data, source)
+
+    def _delay_s(self, link: Link) -> float:
+        return link.delay_s + (link.spread_s * self._chance.random() if link.spread_s else 0.0)
+
+    # Streams
+
+    def listen(self, factory: Callable[[], Any], port: int) -> Listener:
+        """A server. OSError when its port is taken."""
+        address = self._free(self._listening, port)
+        made = Listener(self.loop, factory, address, lambda: self._listening.pop(address, None))
+        self._listening[address] = made
+        return made
+
+    async def links(self, source: str, target: str) -> tuple[Link, Link]:
+        """The links there and back, for a new connection. OSError when nothing gets through."""
+        there, back = self.way(source, target), self.way(target, source)
+        if there.refuses:
+            raise OSError(errno.ENETUNREACH, "Network is unreachable")
+        if there.is_cut or back.is_cut:
+            await asyncio.sleep(Stream.PATIENCE_S)
+            raise TimeoutError(errno.ETIMEDOUT, "Connection timed out")
+        return there, back
+
+    async def connect(self, target: tuple[str, int]) -> Stream:
+        """A connection. OSError when nobody takes it, or nothing gets through."""
+        address = (self.resolve(target[0]), target[1])
+        source = (self._life().address, self._port())
+        there, back = await self.links(source[0], address[0])
+        await asyncio.sleep(self._delay_s(there) + self._delay_s(back))
+        listener = self._listening.get(address)
+        if listener is None:
+            raise ConnectionRefusedError(errno.ECONNREFUSED, f"nobody listens at {address}")
+        near, far = Stream(self, source, address), Stream(self, address, source, listener.life)
+        near.peer, far.peer = far, near
+        listener.take(far)
+        return near
+
+    # Lives
+
+    def leave(self, life: Life) -> None:
+        """Close all sockets of a life that ended; its peers notice that connections are closed."""
+        for address, datagrams in list(self._bound.items()):
+            if datagrams.life is life:
+                del self._bound[address]
+        for listener in list(self._listening.values()):
+            if listener.life is life:
+                listener.abandon()
+
+    def unbind(self, address: Address) -> None:
+        """Let others have the port of a closed socket."""
+        self._bound.pop(address, None)
+
+    def _free(self, taken: dict[Address, Any], port: int) -> Address:
+        address = (self._life().address, port or self._port())
+        if address in taken:
+            raise OSError(errno.EADDRINUSE, f"{address[0]}:{port} is taken")
+        return address
+
+    def _port(self) -> int:
+        self._ports += 1
+        return self._ports
+
+    @staticmethod
+    def _life() -> Life:
+        life = LIFE.get()
+        if life is None:
+            raise RuntimeError("only the program of a host has sockets: start it by Host.start")
+        return life
+
+
+class Datagrams(asyncio.DatagramTransport):
+    """A socket for datagrams."""
+
+    def __init__(
+        self, network: Network, protocol: Any, address: Address, peer: Address | None
+    ) -> None:
+        super().__init__({"sockname": address, "peername": peer})
+        self.life = LIFE.get()
+        self._network = network
+        self._protocol = protocol
+        self._address = address
+        self._peer = peer
+        self._context = contextvars.copy_context()
+        self._closed = False
+
+    def sendto(self, data: Any, addr: Any = None) -> None:
+        """Send a datagram; the protocol hears of it when the host cannot."""
+        if self._closed or (self.life is not None and self.life.is_dead):
+            return
+        try:
+            target = self._peer or (self._network.resolve(addr[0]), addr[1])
+            self._network.send(self._address, target, bytes(data))
+        except OSError as error:
+            self._protocol.error_received(error)
+
+    def receive(self, data: bytes, source: Address) -> None:
+        """Hand a datagram to the protocol, at once unless its host is paused."""
+        life = self.life
+        if self._closed or (self._peer is not None and source != self._peer):
+            return
+        if life is not None and (life.is_paused or life.is_dead):
+            told = self._protocol.datagram_received
+            self._network.loop.call_soon(told, data, source, context=self._context)
+            return
+        try:
+            self._context.run(self._protocol.datagram_received, data, source)
+        except Exception as error:  # as for every callback, the loop is told
+            self._network.loop.call_exception_handler({"message": "a datagram", "exception": error})
+
+    def close(self) -> None:
+        """Take nothing more."""
+        if not self._closed:
+            self._closed = True
+            self._network.unbind(self._address)
+            lost = self._protocol.connection_lost
+            self._network.loop.call_soon(lost, None, context=self._context)
+
+    def abort(self) -> None:
+        """Take nothing more."""
+        self.close()
+
+    def is_closing(self) -> bool:
+        """Whether it takes nothing more."""
+        return self._closed

@@ -1,0 +1,197 @@
+"""The same world on real sockets: programs of this process, in real time, each at its own address.
+
+Linux gives a machine all of 127.0.0.0/8, so each host has an address of its own on loopback. What a
+link does to datagrams is done where they are sent; a stream that exists outlives a cut.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import os
+import random
+import selectors
+import socket
+import time
+import weakref
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit.world.hosts import World
+from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
+from fuzzfarm.targets.toolkit.world.network import Address, Datagrams, Network
+
+IDLE_S: Final = 0.001
+"""Wall seconds for which the loop rests when all that it has is for somebody who is paused."""
+
+
+class RealLoop(Lives, asyncio.SelectorEventLoop):
+    """An event loop with the operating system's sockets, and its time."""
+
+    _selector: selectors.BaseSelector
+
+    def __init__(self) -> None:
+        super().__init__(selectors.DefaultSelector())
+        self._owners: weakref.WeakKeyDictionary[socket.socket, Life | None] = (
+            weakref.WeakKeyDictionary()
+        )
+        """Open sockets, and whose they are."""
+        self._dropped: list[Any] = []
+        """Transports whose sockets were closed under them."""
+
+    def post(self, delay_s: float, action: Callable[..., object], *arguments: Any) -> None:
+        """Call `action` so many seconds from now, whoever lives then."""
+        self.call_later(delay_s, action, *arguments, context=contextvars.Context())
+
+    def _run_once(self) -> None:
+        """Wait for sockets and timers, and run what is due."""
+        while self._scheduled and self._scheduled[0]._cancelled:
+            self._take_due(self._scheduled[0]._when)
+        wait_s = 0.0 if self._ready else None
+        if wait_s is None and self._scheduled:
+            wait_s = max(0.0, self._scheduled[0]._when - self.time())
+        came = self._selector.select(wait_s)
+        self._process_events(came)  # type: ignore[attr-defined]  # typeshed lacks it
+        self._take_due(self.time() + 1e-6)
+        if self._ready and not self._run_ready():
+            time.sleep(IDLE_S)
+
+    def end(self, life: Life) -> None:
+        """Close the sockets of a life."""
+        self._drop([sock for sock, owner in self._owners.items() if owner is life])
+
+    def close(self) -> None:
+        """Close the loop, and the sockets that are left."""
+        self._drop(list(self._owners))
+        for transport in self._dropped:
+            transport._sock = None  # or it complains when it goes
+        super().close()
+
+    def _drop(self, sockets: list[socket.socket]) -> None:
+        """Close sockets at once, in whatever state their transports are."""
+        for sock in sockets:
+            del self._owners[sock]
+            if (number := sock.fileno()) == -1:
+                continue
+            self._remove_reader(number)  # type: ignore[attr-defined]  # typeshed lacks it
+            self._remove_writer(number)  # type: ignore[attr-defined]  # as above
+            transport = self._transports.get(number)  # type: ignore[attr-defined]  # as above
+            if transport is not None and transport._sock is sock:
+                transport._closing = True
+                self._dropped.append(transport)
+            sock.close()
+
+    def _accept_connection2(
+        self, factory: Any, sock: socket.socket, *rest: Any, **terms: Any
+    ) -> Any:
+        self._owners[sock] = LIFE.get()
+        serve = super()._accept_connection2  # type: ignore[misc]  # as above
+        return serve(factory, sock, *rest, **terms)
+
+    def new_socket(self, kind: socket.SocketKind, port: int) -> socket.socket:
+        """A socket of the host that the running code belongs to. OSError when its port is taken."""
+        made = socket.socket(socket.AF_INET, kind)
+        self._owners[made] = LIFE.get()
+        made.setblocking(False)
+        try:
+            if kind is socket.SOCK_STREAM:
+                made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            made.bind((self._network.resolve(None), port))
+        except OSError:
+            made.close()
+            raise
+        return made
+
+    async def create_datagram_endpoint(  # type: ignore[override]  # hosts have no other options
+        self,
+        protocol_factory: Callable[[], Any],
+        local_addr: tuple[str, int] | None = None,
+        remote_addr: tuple[str, int] | None = None,
+        **_terms: Any,
+    ) -> tuple[asyncio.DatagramTransport, Any]:
+        """An endpoint of the host that the running code belongs to."""
+        protocol, network = protocol_factory(), self._network
+        outside = network.bind(protocol, local_addr, remote_addr)
+        address = outside.get_extra_info("sockname")
+        sock = self.new_socket(socket.SOCK_DGRAM, address[1])
+        real, _ = await super().create_datagram_endpoint(lambda: _Inlet(outside), sock=sock)
+        assert isinstance(network, Edge)
+        network.sockets[address] = real
+        protocol.connection_made(outside)
+        return outside, protocol
+
+    async def create_server(
+        self,
+        protocol_factory: Any,
+        host: Any = None,  # noqa: ARG002 - a host has one address
+        port: int | None = None,
+        **terms: Any,
+    ) -> asyncio.Server:
+        """A server of the host that the running code belongs to."""
+        sock = self.new_socket(socket.SOCK_STREAM, port or 0)
+        return await super().create_server(protocol_factory, sock=sock, **terms)
+
+    async def create_connection(
+        self, protocol_factory: Any, host: Any = None, port: Any = None, **terms: Any
+    ) -> tuple[Any, Any]:
+        """A connection from the own address to another one. OSError where nothing gets through."""
+        network = self._network
+        target = network.resolve(host)
+        await network.links(network.resolve(None), target)
+        sock = self.new_socket(socket.SOCK_STREAM, 0)
+        try:
+            await self.sock_connect(sock, (target, port))
+        except OSError:
+            sock.close()
+            raise
+        return await super().create_connection(protocol_factory, sock=sock, **terms)
+
+
+class _Inlet(asyncio.DatagramProtocol):
+    """Takes what comes from outside."""
+
+    def __init__(self, outside: Datagrams) -> None:
+        self._outside = outside
+
+    def datagram_received(self, data: bytes, addr: Any) -> None:
+        """Hand it over."""
+        self._outside.receive(data, addr)
+
+
+class Edge(Network):
+    """Links that end at real sockets."""
+
+    def __init__(self, loop: Lives, chance: random.Random) -> None:
+        super().__init__(loop, chance)
+        self.sockets: dict[Address, Any] = {}
+        """Address of an endpoint → its real transport."""
+        self.usual.delay_s = 0.0
+
+    def unbind(self, address: Address) -> None:
+        """Close the real socket as well."""
+        super().unbind(address)
+        if (real := self.sockets.pop(address, None)) is not None:
+            real.close()
+
+    def _arrive(self, source: Address, target: Address, data: bytes) -> None:
+        real = self.sockets.get(source)
+        if real is None or real.is_closing():  # its sender is gone, the datagram is not
+            super()._arrive(source, target, data)
+        else:
+            real.sendto(data, target)
+
+
+class RealWorld(World):
+    """Hosts on loopback, in real time."""
+
+    where = "on loopback"
+    """Place of its sockets, in words."""
+
+    def _make(self, chance: random.Random) -> tuple[Lives, Network]:
+        loop = RealLoop()
+        return loop, Edge(loop, chance)
+
+    def new_address(self) -> str:
+        """An address of this machine that no other process uses for a world."""
+        number, pid = int(super().new_address().rpartition(".")[2]), os.getpid()
+        return f"127.{64 + (pid >> 8) % 64}.{pid % 256}.{number}"

@@ -1,0 +1,160 @@
+"""The same programs on real sockets: few mishaps are enough to show that they reach them."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import gc
+import os
+import pathlib
+import sys
+
+import pytest
+
+from fuzzfarm.targets.toolkit.world.namespaces import ApartWorld
+from fuzzfarm.targets.toolkit.world.real_sockets import RealWorld
+from fuzzfarm.targets.toolkit.world.tests.test_world import Client, Echo, Server
+
+
+@pytest.fixture(params=[RealWorld, ApartWorld])
+def kind(request):
+    """Kind of world; left out where the machine lets nobody make namespaces."""
+    try:
+        request.param().close()
+    except OSError as error:
+        pytest.skip(f"no network namespaces here: {error}")
+    return request.param
+
+
+@pytest.fixture
+def world(kind):
+    with kind() as made:
+        yield made
+
+
+def test_datagrams_go_over_loopback(world) -> None:
+    a, b = world.host("a"), world.host("b")
+    one, other = a.start(Echo), b.start(Echo)
+    assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
+    one.say(b"?x", "b")
+    assert world.waits(lambda: one.heard, 10) is not None
+    assert one.heard == [(b"!x", b.address)]
+    world.network.cut([a.address], [b.address])
+    one.say(b"?lost", "b")
+    other.say(b"last", "a")
+    assert world.waits(lambda: len(one.heard) > 1, 10) is not None
+    assert [data for data, _ in other.heard] == [b"?x"]
+    world.network.heal()
+    b.pause()
+    one.say(b"?y", "b")
+    world.run(0.3)
+    assert len(one.heard) == 2
+    b.resume()
+    assert world.waits(lambda: len(one.heard) > 2, 10) is not None
+
+
+def test_streams_end_with_their_server(world) -> None:
+    server, client = world.host("server"), world.host("client")
+    server.start(Server)
+    asking = client.start(Client)
+    assert world.waits(lambda: b"LINE\n" in asking.got, 20) is not None
+    server.kill()
+    assert world.waits(lambda: ConnectionRefusedError in asking.got, 20) is not None
+    server.start(Server)
+    count = asking.got.count(b"LINE\n")
+    assert world.waits(lambda: asking.got.count(b"LINE\n") > count, 20) is not None
+
+
+def test_what_was_sent_arrives_though_the_sender_is_dead(world) -> None:
+    a, b = world.host("a"), world.host("b")
+    one, other = a.start(Echo), b.start(Echo)
+    assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
+    world.network.link(a.address, b.address).delay_s = 0.5
+    one.say(b"late", "b")
+    a.kill()
+    assert world.waits(lambda: other.heard, 10) is not None
+
+
+@pytest.mark.parametrize("kind", [ApartWorld], indirect=True)
+def test_a_stream_meets_what_its_link_does(kind) -> None:
+    """Between namespaces; on loopback a stream that exists outlives a cut."""
+
+    class Talker:
+        def __init__(self, _host) -> None:
+            self.heard: list[bytes] = []
+            self.writer = None
+
+        async def run(self) -> None:
+            reader, self.writer = await asyncio.open_connection("server", 8080)
+            while line := await reader.readline():
+                self.heard.append(line)
+
+    with kind() as world:
+        server, client = world.host("server"), world.host("client")
+        server.start(Server)
+        talker = client.start(Talker)
+        assert world.waits(lambda: talker.writer is not None, 20) is not None
+        world.network.cut([client.address], [server.address])
+        talker.writer.write(b"one\n")
+        world.run(0.5)
+        assert talker.heard == []
+        world.network.heal()
+        talker.writer.write(b"two\n")
+        assert world.waits(lambda: len(talker.heard) == 2, 20) is not None
+        assert talker.heard == [b"ONE\n", b"TWO\n"]
+
+
+class Eager:
+    """Connects, speaks and hangs up without end, over a stream and with datagrams."""
+
+    def __init__(self, host) -> None:
+        pass
+
+    async def run(self) -> None:
+        loop = asyncio.get_running_loop()
+        while True:
+            with contextlib.suppress(OSError):
+                _, writer = await asyncio.open_connection("server", 8080)
+                writer.write(b"line\n")
+                await asyncio.sleep(0)
+                writer.close()
+            socket, _ = await loop.create_datagram_endpoint(
+                asyncio.DatagramProtocol, local_addr=("0.0.0.0", 7)
+            )
+            socket.sendto(b"x", ("server", 7))
+            await asyncio.sleep(0)
+            socket.close()
+
+
+@pytest.mark.parametrize("is_killed_first", [False, True])
+def test_whenever_a_world_ends_all_of_its_sockets_are_closed(
+    monkeypatch, kind, is_killed_first
+) -> None:
+    complaints: list[object] = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda told: complaints.append(told.exc_value))
+
+    def sockets() -> int:
+        open_now = pathlib.Path("/proc/self/fd").iterdir()
+        return sum("socket:" in os.path.realpath(one) for one in open_now)
+
+    async def turn(count: int) -> None:
+        for _ in range(count):
+            await asyncio.sleep(0)
+
+    gc.collect()
+    complaints.clear()
+    before = sockets()
+    for count in range(30):
+        with kind() as world:
+            hosts = [world.host("server"), world.host("client")]
+            for host, program in zip(hosts, [Server, Eager], strict=True):
+                host.start(program)
+            world.loop.run_until_complete(turn(count))
+            if is_killed_first:
+                for host in hosts:
+                    host.kill()
+                world.run(0.0)
+        assert sockets() <= before
+        del world, hosts, host
+    gc.collect()
+    assert complaints == []
