@@ -12,7 +12,7 @@ def main() -> int:
 
 def _main() -> int:
     from fuzzfarm.harness import exit_status
-    from fuzzfarm.reports.verbs import reports
+    from fuzzfarm.reports.command_group import reports
 
     return exit_status.run(reports)
 
@@ -21,6 +21,6 @@ def __getattr__(name: str) -> object:
     """Import the click group `reports` on first use."""
     if name != "reports":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from fuzzfarm.reports.verbs import reports
+    from fuzzfarm.reports.command_group import reports
 
     return reports

@@ -15,7 +15,7 @@ def _main() -> int:
 
     startup.begin()
     from fuzzfarm.harness import exit_status
-    from fuzzfarm.triage.verbs import triage
+    from fuzzfarm.triage.command_group import triage
 
     return exit_status.run(triage)
 
@@ -24,6 +24,6 @@ def __getattr__(name: str) -> object:
     """Import the click group `triage` on first use."""
     if name != "triage":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from fuzzfarm.triage.verbs import triage
+    from fuzzfarm.triage.command_group import triage
 
     return triage

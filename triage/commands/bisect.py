@@ -18,10 +18,10 @@ from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.bisect.answer import Answer
-from fuzzfarm.triage.bisect.course import Course
-from fuzzfarm.triage.bisect.grounds import Ground, of_checkout, of_package
 from fuzzfarm.triage.bisect.search import Verdict
+from fuzzfarm.triage.bisect.search_result import Answer
+from fuzzfarm.triage.bisect.search_space import Ground, of_checkout, of_package
+from fuzzfarm.triage.bisect.search_steps import Course
 from fuzzfarm.triage.text import safe
 
 

@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage import damage
+from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.export import junit, markdown, records, sarif
 from fuzzfarm.triage.export.closure import Library
 from fuzzfarm.triage.export.entry import entries
@@ -56,7 +56,7 @@ def command(
     chosen = _chosen(store, crash_ids, states)
     registry = discover()
     if form == "pytest":
-        return _write_tests(chosen, registry, output) or damage.exit_code()
+        return _write_tests(chosen, registry, output) or damaged_folders.exit_code()
     match form:
         case "json":
             text = records.document(_without_secret_inputs(chosen))
@@ -73,7 +73,7 @@ def command(
     if output.is_dir():
         raise FarmError(f"--output {output} is a folder: name a file for format {form}")
     _write(output, text)
-    return damage.exit_code()
+    return damaged_folders.exit_code()
 
 
 def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> list[Crash]:
@@ -83,7 +83,7 @@ def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> lis
         loaded = [load(store, name) for name in names]
         found = {crash.id: crash for crash in loaded}
     else:
-        found = {crash.id: crash for crash in damage.readable(store)}
+        found = {crash.id: crash for crash in damaged_folders.readable(store)}
     chosen = [crash for _, crash in sorted(found.items()) if not states or crash.state in states]
     if not chosen:
         others = f" ({len(found)} others)" if found else ""

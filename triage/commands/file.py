@@ -23,7 +23,7 @@ from fuzzfarm.harness.home import Home, default_root, find_home, open_home
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled
-from fuzzfarm.triage import damage
+from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.github import body, sensitive
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import Candidate, Rules, plan
@@ -111,7 +111,7 @@ def command(**given: Any) -> int:
         raise family(hide(str(mistake))) from None
     finally:
         show.end(at_end)
-    return 2 if show.failed else damage.exit_code()
+    return 2 if show.failed else damaged_folders.exit_code()
 
 
 def _results(
@@ -130,7 +130,7 @@ def _results(
     # Only now: the client takes half a second to import, which no other verb shall wait for.
     with needed("triage", "triage file"):
         from fuzzfarm.triage.github.filing import Filing
-        from fuzzfarm.triage.github.patience import Patience
+        from fuzzfarm.triage.github.retries import Patience
         from fuzzfarm.triage.github.tracker import Access, Tracker
 
     deadline = time.monotonic() + request.seconds
@@ -161,7 +161,7 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
     if request.crash_ids:
         chosen = {crash.id: crash for crash in (load(home, name) for name in request.crash_ids)}
     else:
-        chosen = {crash.id: crash for crash in damage.readable(home)}
+        chosen = {crash.id: crash for crash in damaged_folders.readable(home)}
     decided = {
         name: rulings.read(rulings.place(registry.found[name]))
         for name in sorted({crash.target for crash in chosen.values()} & set(registry.found))

@@ -16,7 +16,7 @@ from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe
-from fuzzfarm.triage.tracebacks.doubts import doubt
+from fuzzfarm.triage.tracebacks.caveats import doubt
 from fuzzfarm.triage.tracebacks.files import end
 from fuzzfarm.triage.tracebacks.text import read
 

@@ -21,8 +21,8 @@ from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.entry import Budget, Refused
+from fuzzfarm.triage.importing.importer import Account, Intake
 from fuzzfarm.triage.importing.inputs import job_of
-from fuzzfarm.triage.importing.intake import Account, Intake
 from fuzzfarm.triage.importing.names import SCRATCH
 from fuzzfarm.triage.importing.sources import check
 from fuzzfarm.triage.text import line, safe

@@ -11,9 +11,9 @@ import click
 
 from fuzzfarm.harness.crashes.crash import STATES, to_json
 from fuzzfarm.harness.home import default_root, find_home, home_option
-from fuzzfarm.triage import damage
+from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.decisions import accepted_of
-from fuzzfarm.triage.likeness import likenesses
+from fuzzfarm.triage.similarity import likenesses
 from fuzzfarm.triage.text import line, safe
 
 
@@ -29,7 +29,7 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
     are named on stderr; so is what cannot be read, and the exit code is then 2.
     """
     store = find_home(home or default_root())
-    known, problems = damage.divided(store)
+    known, problems = damaged_folders.divided(store)
     chosen = sorted(
         (
             crash
@@ -55,8 +55,8 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         for one in likenesses(chosen):
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
-    damage.tell(problems)
+    damaged_folders.tell(problems)
     if not chosen and not as_json:
         others = f" ({len(known)} others)" if known else ""
         click.echo(f"no such crashes in {store.root}{others}", err=True)
-    return damage.exit_code()
+    return damaged_folders.exit_code()

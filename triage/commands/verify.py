@@ -16,7 +16,7 @@ from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage import damage
+from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.verification import Verified, verify
 
@@ -49,7 +49,9 @@ def command(
     store = open_home(home or default_root())
     registry = discover()
     chosen = (
-        damage.readable(store) if everything else [crashes.load(store, item) for item in crash_ids]
+        damaged_folders.readable(store)
+        if everything
+        else [crashes.load(store, item) for item in crash_ids]
     )
     code = 0
     for crash in chosen:
@@ -64,7 +66,7 @@ def command(
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
             if done.crash.state == "regressed":
                 code = max(code, 1)
-    return code or damage.exit_code()
+    return code or damaged_folders.exit_code()
 
 
 def _selections(crash: Crash) -> list[str | None]:

@@ -12,9 +12,9 @@ import functools
 from collections.abc import Iterable
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.pieces import Import, Module
-from fuzzfarm.triage.export.reach import Needs, Reach, mentioned
-from fuzzfarm.triage.export.shelf import Shelf
+from fuzzfarm.triage.export.dependencies import Needs, Reach, mentioned
+from fuzzfarm.triage.export.module_cache import Shelf
+from fuzzfarm.triage.export.statements import Import, Module
 
 
 class Library:

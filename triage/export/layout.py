@@ -10,8 +10,8 @@ import graphlib
 from collections.abc import Iterable, Iterator, Sequence
 
 from fuzzfarm.triage.export.closure import Closure
-from fuzzfarm.triage.export.pieces import Import, Inner, Module, Piece, is_standard
 from fuzzfarm.triage.export.scopes import statements
+from fuzzfarm.triage.export.statements import Import, Inner, Module, Piece, is_standard
 
 MAX_COLUMNS = 100
 _MODULE_NAMES = frozenset({"__name__", "__file__", "__spec__", "__package__", "__doc__", "globals"})

@@ -27,11 +27,11 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Suite, Wire
-from fuzzfarm.triage.export import apart, layout, printable
+from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
+from fuzzfarm.triage.export.dependencies import below
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
-from fuzzfarm.triage.export.pieces import Import, is_standard
-from fuzzfarm.triage.export.reach import below
+from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
@@ -82,11 +82,11 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
     modules = ["base64", "zlib"] if is_packed(constants["DATA"]) else []
     modules += ["contextlib"] if before else []
-    if apart.is_wanted(crash):
-        modules += apart.modules(crash.kind)
+    if isolated.is_wanted(crash):
+        modules += isolated.modules(crash.kind)
     awaits = _may_be_asynchronous(case, closure)
-    modules += apart.AWAITED_MODULES if awaits else []
-    reserved = frozenset({*constants, *modules, *apart.NAMES, *apart.AWAITED_NAMES * awaits})
+    modules += isolated.AWAITED_MODULES if awaits else []
+    reserved = frozenset({*constants, *modules, *isolated.NAMES, *isolated.AWAITED_NAMES * awaits})
     metered = any(module.name == _METER for module in closure.modules)
     # The meter tells modules by their names, so they have to stay modules.
     plain = None if metered else layout.flat(closure, reserved)
@@ -104,10 +104,10 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
         _docstring(case, closure),
         *([layout.import_lines(imports)] if imports else []),
         *(f"{name} = {value}" for name, value in constants.items()),
-        *(apart.AWAITED if awaits else ()),
+        *(isolated.AWAITED if awaits else ()),
         *_test(case, dataclasses.replace(calls, awaits=awaits), others),
     ]
-    last_part = ['if __name__ == "__main__":\n    main()'] if apart.is_wanted(crash) else []
+    last_part = ['if __name__ == "__main__":\n    main()'] if isolated.is_wanted(crash) else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
     if (shown := mask(source)) != source:  # the copied code spells out a secret
@@ -193,25 +193,25 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
             yield Import(module, name, name)
 
 
-def _calls(case: _Case, *, flat: bool, metered: bool) -> apart.Calls:
+def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """How the test reaches the check and the subject."""
     references = (case.check.check, case.subject.adapter)
     check, adapter = (reference.partition(":")[2] for reference in references)
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
     if flat:
-        return apart.Calls((), made, check, behind=case.is_row)
+        return isolated.Calls((), made, check, behind=case.is_row)
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
     imports = layout.import_lines(wanted).split("\n")
     if metered:
         imports = [f"import {_METER}", *imports, "", f"{_METER}.every = 1  # measure always"]
-    return apart.Calls(tuple(imports), made, check, behind=case.is_row)
+    return isolated.Calls(tuple(imports), made, check, behind=case.is_row)
 
 
-def _test(case: _Case, calls: apart.Calls, others: Iterable[str]) -> list[str]:
+def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
     """The test function; it is skipped where a package to compare with is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
-    if apart.is_wanted(case.crash):
-        test, *rest = apart.source(case.crash.kind, case.check, calls)
+    if isolated.is_wanted(case.crash):
+        test, *rest = isolated.source(case.crash.kind, case.check, calls)
     else:
         subject = calls.call(calls.subject)
         made = f"subject = {subject}\n" if calls.behind else ""
@@ -266,7 +266,7 @@ def _history(crash: Crash) -> Iterator[str]:
 
 
 def _promise(case: _Case, closure: Closure) -> str:
-    promise = apart.promise(case.crash)
+    promise = isolated.promise(case.crash)
     prefixes = case.subject.instrument if case.subject.package is None else ()
     if any(below(module.name, own) for own in prefixes for module in closure.modules):
         promise += " The subject comes from no package: its code, as it was, is copied below."

@@ -12,9 +12,9 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.triage.github import marks, tally
+from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
-from fuzzfarm.triage.github.tally import Tally
+from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import LABEL
 from fuzzfarm.triage.markup import fence
 from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
@@ -64,8 +64,8 @@ def labels(crash: Crash) -> tuple[str, ...]:
 def issue(crash: Crash, told: Told) -> str:
     """The body of a new issue."""
     marked = [
-        marks.owner(crash.id),
-        marks.facts(crash.id, tally.to_record(tally.of(crash))),
+        markers.owner(crash.id),
+        markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
     return _fitted(marked, report(crash, told))
 
@@ -103,8 +103,8 @@ def sightings(crash: Crash, total: Tally) -> str:
         lines.append(f"- smallest input: {total.smallest[0]} bytes, {code(total.smallest[1])}")
     for name, (_, good, bad, last, fixed) in total.bisections.items():
         lines.append(f"- {code(name)}: {_span(good, bad, last, fixed)}")
-    facts = marks.facts(crash.id, tally.to_record(total))
-    return "\n".join([marks.sightings(crash.id), *lines, "", facts])
+    facts = markers.facts(crash.id, occurrences.to_record(total))
+    return "\n".join([markers.sightings(crash.id), *lines, "", facts])
 
 
 def uncounted() -> str:
@@ -121,7 +121,7 @@ def closed(crash: Crash, passed: Trial) -> str:
     """Said when the issue is closed."""
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
-    mark = marks.step("closed", crash.id, _version(passed))
+    mark = markers.step("closed", crash.id, _version(passed))
     return (
         f"Fixed: the input did not fail in {passed.tries} clean replays of "
         f"{_named(crash, passed)}.{first}\n\n{mark}"
@@ -130,7 +130,7 @@ def closed(crash: Crash, passed: Trial) -> str:
 
 def reopened(crash: Crash, failed: Trial) -> str:
     """Said when the issue is opened again."""
-    mark = marks.step("reopened", crash.id, _version(failed))
+    mark = markers.step("reopened", crash.id, _version(failed))
     return (
         f"It is back: the input failed in {failed.failed} of {failed.tries} clean replays of "
         f"{_named(crash, failed)}.\n\n{mark}"
@@ -181,7 +181,7 @@ def _facts(crash: Crash) -> str:
         ("last seen", moment(crash.last_s)),
     ]
     lines = [f"- {name}: {value}" for name, value in facts if value]
-    for name, found in sorted(crash.bisections.items())[: tally.MAX_BISECTIONS]:
+    for name, found in sorted(crash.bisections.items())[: occurrences.MAX_BISECTIONS]:
         ends = (found.last_good, found.first_bad, found.last_bad, found.first_fixed)
         lines.append(f"- bisected over {code(_cut(name))}: {_span(*(end or '' for end in ends))}")
     return "\n".join(lines)

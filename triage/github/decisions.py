@@ -9,8 +9,8 @@ from packaging.version import Version
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.lifecycle import version_key
-from fuzzfarm.triage.github import marks, tally
-from fuzzfarm.triage.github.tally import Tally
+from fuzzfarm.triage.github import markers, occurrences
+from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import Comment, Thread, View, ids, place
 
 DAY_S = 24 * 3600.0
@@ -136,7 +136,7 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
                 case Adopt(crash=crash, thread=thread):
                     view = view.having(adopted(crash, view.threads[thread.number]))
                 case Heal(crash=crash, thread=thread, keeper=keeper):
-                    text = marks.disowned(thread.body, crash.id, keeper)
+                    text = markers.disowned(thread.body, crash.id, keeper)
                     view = view.having(dataclasses.replace(thread, body=text))
     room = max(0, rules.cap - filed_today(view, rules.now_s))
     for create in sorted(new, key=lambda create: urgency(create.crash)):
@@ -197,7 +197,7 @@ def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]
 
 def adopted(crash: Crash, thread: Thread) -> Thread:
     """The issue with the mark of the crash."""
-    text = f"{thread.body.rstrip()}\n\n{marks.owner(crash.id)}\n"
+    text = f"{thread.body.rstrip()}\n\n{markers.owner(crash.id)}\n"
     return dataclasses.replace(thread, body=text)
 
 
@@ -210,18 +210,18 @@ def news(crash: Crash, thread: Thread, view: View) -> Update | None:
     counting = [
         comment
         for comment in thread.comments or ()
-        if any(marks.counts(comment.body, name) for name in names)
+        if any(markers.counts(comment.body, name) for name in names)
     ]
     believed = [comment for comment in view.trusted(thread) if comment in counting]
     own = [comment for comment in believed if view.is_own(comment)]
     known = _told(thread.body, names) if thread.owners else Tally()
     for comment in believed:
-        known = tally.joined(known, _told(comment.body, names))
-    mine = tally.of(crash)
-    total = tally.joined(known, mine)
+        known = occurrences.joined(known, _told(comment.body, names))
+    mine = occurrences.of(crash)
+    total = occurrences.joined(known, mine)
     # What an account that nothing is known of said is not repeated, but neither is it believed.
     others = [_told(comment.body, names) for comment in counting if comment not in believed]
-    is_said = any(not one.older and tally.joined(one, mine) == one for one in others)
+    is_said = any(not one.older and occurrences.joined(one, mine) == one for one in others)
     if (total == known or is_said) and len(own) < 2:
         return None
     return Update(crash, thread, total, own[0] if own else None, tuple(own[1:]))
@@ -231,7 +231,7 @@ def _told(text: str, names: Iterable[str]) -> Tally:
     """What an issue or a comment says of a crash, by any of its ids."""
     told = Tally()
     for name in names:
-        told = tally.joined(told, tally.from_record(marks.read_facts(text, name)))
+        told = occurrences.joined(told, occurrences.from_record(markers.read_facts(text, name)))
     return told
 
 
@@ -252,10 +252,10 @@ def _life(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Actio
     return ()
 
 
-def last_step(crash: Crash, comments: Iterable[Comment]) -> marks.Step | None:
+def last_step(crash: Crash, comments: Iterable[Comment]) -> markers.Step | None:
     """What the comments, oldest first, say last of closing or reopening the crash's issue."""
     names = ids(crash)
-    steps = [marks.read_step(comment.body) for comment in comments]
+    steps = [markers.read_step(comment.body) for comment in comments]
     ours = [step for step in steps if step is not None and step.crash in names]
     return ours[-1] if ours else None
 
@@ -268,7 +268,7 @@ def _passed(crash: Crash, rules: Rules) -> Trial | None:
     return passed if passed.tries >= rules.close_after else None
 
 
-def _failed(crash: Crash, thread: Thread, last: marks.Step | None) -> Trial | None:
+def _failed(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | None:
     """The trial that shows that it came back after the issue was closed.
 
     Either this home saw it fixed and failing again, or we closed it (another home knew why) and it

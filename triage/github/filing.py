@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Issue
 from fuzzfarm.harness.crashes.store import change
 from fuzzfarm.harness.home import Home
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.github import body, marks, sensitive
+from fuzzfarm.triage.github import body, markers, sensitive
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import (
     Action,
@@ -34,7 +34,7 @@ from fuzzfarm.triage.github.decisions import (
     plan,
 )
 from fuzzfarm.triage.github.lines import Done, describe
-from fuzzfarm.triage.github.patience import Refused
+from fuzzfarm.triage.github.retries import Refused
 from fuzzfarm.triage.github.threads import LABEL, Thread, View, matching, place
 from fuzzfarm.triage.github.tracker import Tracker
 
@@ -108,7 +108,7 @@ class Filing:
                 case Adopt(crash=crash):
                     thread = self.tracker.edit(thread, text=adopted(crash, thread).body)
                 case Heal(crash=crash, keeper=keeper):
-                    text = marks.disowned(thread.body, crash.id, keeper)
+                    text = markers.disowned(thread.body, crash.id, keeper)
                     thread = self.tracker.edit(
                         thread, text=text, state="closed", reason="duplicate"
                     )
@@ -138,7 +138,7 @@ class Filing:
                 thread = self.tracker.say(
                     thread,
                     text,
-                    lambda one: self.view.is_own(one) and marks.counts(one.body, crash.id),
+                    lambda one: self.view.is_own(one) and markers.counts(one.body, crash.id),
                 )
             else:
                 thread = self.tracker.reword(thread, update.comment, text)
@@ -150,7 +150,7 @@ class Filing:
 
     def _say_step(self, crash: Crash, thread: Thread, text: str) -> Thread:
         """Says that it was closed or reopened, unless another machine was faster."""
-        step = marks.read_step(text)
+        step = markers.read_step(text)
         thread = self._reread(thread)
         if last_step(crash, thread.comments or ()) == step:
             return thread
@@ -158,14 +158,14 @@ class Filing:
         thread = self.tracker.say(
             thread,
             self.hide(text),
-            lambda one: self.view.is_own(one) and marks.read_step(one.body) == step,
+            lambda one: self.view.is_own(one) and markers.read_step(one.body) == step,
         )
         own = (thread.comments or ())[-1]
         thread = self._reread(thread)
         first = min(
             comment.id
             for comment in (own, *(thread.comments or ()))
-            if comment.id not in before and marks.read_step(comment.body) == step
+            if comment.id not in before and markers.read_step(comment.body) == step
         )
         return thread if own.id == first else self.tracker.reword(thread, own, body.said_above())
 

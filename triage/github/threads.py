@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.triage.github import marks
+from fuzzfarm.triage.github import markers
 
 LABEL = "fuzz-crash"
 """Label of all issues of the farm: that is how they are found. Only people who may triage can set
@@ -64,7 +64,7 @@ class Thread:
     @property
     def owners(self) -> frozenset[str]:
         """The crashes whose issue it is."""
-        return marks.owners(self.body)
+        return markers.owners(self.body)
 
     def has(self, label: str) -> bool:
         """Whether it has the label, in any case, as on GitHub."""
@@ -177,7 +177,7 @@ def matching(crash: Crash, view: View) -> list[Thread]:
             return True
         if thread.owners:
             return thread.owners <= names
-        return thread.number == noted and not marks.is_disowned(thread.body)
+        return thread.number == noted and not markers.is_disowned(thread.body)
 
     found = [thread for _, thread in sorted(view.threads.items()) if is_its(thread)]
     if any(crash.id in thread.owners for thread in found):

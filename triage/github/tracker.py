@@ -23,7 +23,7 @@ from github.Repository import Repository
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body
-from fuzzfarm.triage.github.patience import Patience, Refused
+from fuzzfarm.triage.github.retries import Patience, Refused
 from fuzzfarm.triage.github.threads import DUPLICATE, LABEL, Comment, Thread
 
 GITHUB = "https://api.github.com"

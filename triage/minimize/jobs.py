@@ -23,7 +23,7 @@ from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries, input_sequences
 from fuzzfarm.targets.toolkit.kinds import Check, OfBytes, Tests, Wire
-from fuzzfarm.triage.minimize.clean import Clean
+from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.pool import Pool, Way
 from fuzzfarm.triage.minimize.problem import Hints, Pass

@@ -7,7 +7,7 @@ from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Crash, of, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
-from fuzzfarm.triage.github import body, marks
+from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import Rules
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
@@ -36,7 +36,7 @@ def thread(number: int, *owners: str, **changes: object) -> Thread:
     """An issue of ours that says what the first sighting of bug 0 was."""
     text = body.issue(crash(), Told())
     if owners != (crash().id,):
-        text = "\n".join(map(marks.owner, owners)) + "\n\ntext"
+        text = "\n".join(map(markers.owner, owners)) + "\n\ntext"
     made = Thread(
         number=number,
         url=f"https://example.invalid/{number}",

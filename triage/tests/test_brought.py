@@ -12,8 +12,8 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint, former
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.names import is_input
-from fuzzfarm.triage.likeness import likenesses
-from fuzzfarm.triage.tracebacks.doubts import doubt
+from fuzzfarm.triage.similarity import likenesses
+from fuzzfarm.triage.tracebacks.caveats import doubt
 from fuzzfarm.triage.tracebacks.text import read
 
 NAME = "crash-" + "1a" * 20

@@ -12,7 +12,7 @@ import pytest
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.triage.github import marks, patience
+from fuzzfarm.triage.github import markers, retries
 from fuzzfarm.triage.tests.filing import Desk, no_token_in, noted_trial, sighting
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub, serving
 
@@ -23,7 +23,7 @@ def hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[GitHub]:
     monkeypatch.setenv("GITHUB_TOKEN", TOKEN)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setenv("NO_PROXY", "*")
-    monkeypatch.setattr(patience, "FIRST_PAUSE_S", 0.01)
+    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 0.01)
     with no_token_in(tmp_path), serving() as hub:
         yield hub
 
@@ -131,8 +131,8 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
     noted_trial(desk.home, crash, "5.0.2", 0)
     desk.close(1)
     assert desk.file()[1].startswith("close")
-    assert [marks.read_step(comment["body"]) for comment in desk.hub.comments_of(1)] == [
-        marks.Step("closed", crash.id, "5.0.2")
+    assert [markers.read_step(comment["body"]) for comment in desk.hub.comments_of(1)] == [
+        markers.Step("closed", crash.id, "5.0.2")
     ]
     assert desk.file()[1].startswith("skip")
 
@@ -276,7 +276,7 @@ def test_many_issues_are_read_page_by_page(desk: Desk) -> None:
     desk.file()
     issue = desk.hub.issues.pop(1)
     for number in range(2, 260):
-        other = marks.owner(f"crash-{number:012x}")
+        other = markers.owner(f"crash-{number:012x}")
         desk.hub.issues[number] = {**issue, "number": number, "body": other}
     desk.hub.issues[1300] = {**issue, "number": 1300, "url": f"{issue['url']}300"}
     code, out, _ = desk.file()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.triage.github import marks
+from fuzzfarm.triage.github import markers
 from fuzzfarm.triage.tests.filing import Desk, homes, noted_trial, sighting
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub
 from fuzzfarm.triage.tests.test_file import hub
@@ -100,9 +100,9 @@ def test_the_role_of_another_account_makes_nothing_ours(
         for machine, desk in enumerate(farm.desks):
             noted_trial(desk.home, crash, version, failed, time_s=4e9 if failed else 1e9)
             farm.file(machine)
-        steps = [marks.read_step(comment["body"]) for comment in hub.comments.values()]
+        steps = [markers.read_step(comment["body"]) for comment in hub.comments.values()]
         assert [step for step in steps if step and step.what == what] == [
-            marks.Step(what, crash.id, version)
+            markers.Step(what, crash.id, version)
         ]
     writes = len(hub.writes)
     for machine in range(2):

@@ -12,7 +12,7 @@ import pytest
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import crashes, record
 from fuzzfarm.harness.home import Home
-from fuzzfarm.triage.github import marks, tally
+from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.tests.filing import (
     LIMIT_S,
     ended,
@@ -84,7 +84,7 @@ class Night:
         """The issues of each crash, by mark."""
         found: dict[str, list[dict[str, object]]] = {}
         for issue in self.hub.issues.values():
-            for crash in marks.owners(issue["body"]):
+            for crash in markers.owners(issue["body"]):
                 found.setdefault(crash, []).append(issue)
         return found
 
@@ -102,18 +102,20 @@ class Night:
             number = issue["number"]
             assert isinstance(number, int)
             texts = [comment["body"] for comment in self.hub.comments_of(number)]
-            counting = [text for text in texts if marks.counts(text, crash)]
+            counting = [text for text in texts if markers.counts(text, crash)]
             assert len(counting) <= 1
-            said = tally.Tally()
+            said = occurrences.Tally()
             for text in (str(issue["body"]), *counting):
-                said = tally.joined(said, tally.from_record(marks.read_facts(text, crash)))
+                said = occurrences.joined(
+                    said, occurrences.from_record(markers.read_facts(text, crash))
+                )
             total += said.count
         return total
 
     def steps(self) -> Counter[str]:
         """How often closing and reopening was said."""
         bodies = (comment["body"] for comment in self.hub.comments.values())
-        steps = (marks.read_step(body) for body in bodies)
+        steps = (markers.read_step(body) for body in bodies)
         return Counter(step.what for step in steps if step is not None)
 
 
@@ -128,7 +130,7 @@ def first_night(night: Night) -> Counter[str]:
     night.seen(case.sightings, "night-1")
     done = night.filed(case.processes)
     assert night.states() == {"open": case.bugs}
-    healed = [issue for issue in hub.issues.values() if marks.is_disowned(issue["body"])]
+    healed = [issue for issue in hub.issues.values() if markers.is_disowned(issue["body"])]
     assert {issue["state"] for issue in healed} <= {"closed"}
     assert len(hub.issues) == case.bugs + len(healed)
     assert case.apart or not healed

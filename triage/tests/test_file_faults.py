@@ -11,7 +11,7 @@ import pytest
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.triage.commands.file import command
-from fuzzfarm.triage.github import marks, tracker
+from fuzzfarm.triage.github import markers, tracker
 from fuzzfarm.triage.github.lock import alone, folder
 from fuzzfarm.triage.tests.filing import Desk
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, GitHub, planned
@@ -142,7 +142,7 @@ def test_an_issue_of_a_lost_race_is_healed_when_it_is_found(desk: Desk) -> None:
     desk.file()
     other = desk.hub.create("late", "farm-bot")
     desk.label(other, "fuzz-crash")
-    desk.hub.issues[other]["body"] = marks.owner(crash.id)
+    desk.hub.issues[other]["body"] = markers.owner(crash.id)
     code, out, _ = desk.file()
     assert (code, out.split()[:3]) == (0, ["heal", crash.id, f"#{other}"])
     assert desk.ours == [(1, "open"), (other, "closed")]

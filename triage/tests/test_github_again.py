@@ -8,7 +8,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.triage.github import body, decisions, marks
+from fuzzfarm.triage.github import body, decisions, markers
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import (
     Action,
@@ -45,9 +45,9 @@ def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
         comments = now.comments or ()
         match action:
             case Adopt(crash=one):
-                now = dataclasses.replace(now, body=f"{now.body}\n{marks.owner(one.id)}\n")
+                now = dataclasses.replace(now, body=f"{now.body}\n{markers.owner(one.id)}\n")
             case Heal(crash=one, keeper=keeper):
-                text = marks.disowned(now.body, one.id, keeper)
+                text = markers.disowned(now.body, one.id, keeper)
                 now = dataclasses.replace(now, body=text, is_open=False, reason="duplicate")
             case Update(crash=one, total=total, comment=comment, extra=extra):
                 text = body.sightings(one, total)
@@ -98,7 +98,7 @@ threads = st.builds(
     st.booleans(),
     st.sampled_from(["", "completed", "not_planned", "duplicate", "reopened"]),
     st.lists(
-        st.sampled_from(["Duplicate of #3", "hello", marks.step("closed", crash(1).id, "5.0.2")]),
+        st.sampled_from(["Duplicate of #3", "hello", markers.step("closed", crash(1).id, "5.0.2")]),
         max_size=2,
     ),
 )

@@ -6,7 +6,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash, Issue, Seen, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
-from fuzzfarm.triage.github import body, marks
+from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.decisions import (
     Adopt,
     Candidate,
@@ -78,7 +78,7 @@ def test_a_strangers_mark_is_no_mark() -> None:
     """Anybody can copy a mark into an issue or comment, but only people who triage set labels."""
     one = crash()
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Create"]
-    forged = said(marks.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory")
+    forged = said(markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory")
     assert decided(one, thread(7, one.id, comments=forged)) == ["Skip"]
     duplicate = thread(7, one.id, labels=frozenset({LABEL, "duplicate"}), comments=forged)
     assert "without `Duplicate of" in why(one, duplicate)
@@ -91,8 +91,8 @@ def test_of_several_the_lowest_number_wins() -> None:
     actions = plan([Candidate(one)], view(*several), RULES)
     healed = [action for action in actions if isinstance(action, Heal)]
     assert [(action.thread.number, action.keeper) for action in healed] == [(7, 4), (9, 4)]
-    text = marks.disowned(several[0].body, one.id, 4)
-    assert marks.is_disowned(text)
+    text = markers.disowned(several[0].body, one.id, 4)
+    assert markers.is_disowned(text)
     assert decided(one, thread(4, one.id), thread(9, body=text)) == ["Skip"]
 
 
@@ -230,7 +230,7 @@ def test_an_issue_that_lost_its_label_is_known_by_the_homes_note() -> None:
     assert isinstance(skip, Skip)
     assert "deleted" in skip.reason
     assert decided(one, thread(7, body="a person wrote over it")) == ["Adopt", "Update"]
-    for gone in (marks.owner(crash(1).id), marks.disowned(thread(7, one.id).body, one.id, 3)):
+    for gone in (markers.owner(crash(1).id), markers.disowned(thread(7, one.id).body, one.id, 3)):
         assert decided(one, thread(7, body=gone)) == ["Create"]
 
 

@@ -9,7 +9,7 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 from fuzzfarm.harness.crashes.crash import of
-from fuzzfarm.triage.github import body, marks
+from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.markdown import code, heading
 from fuzzfarm.triage.markup import fence
@@ -43,7 +43,7 @@ PIECES += [
     "\x00",
     "\ud800",
 ]
-PIECES += [marks.owner("crash-000000000000"), "Duplicate of #1", "é", "\u202e"]
+PIECES += [markers.owner("crash-000000000000"), "Duplicate of #1", "é", "\u202e"]
 untrusted = st.lists(st.sampled_from(PIECES) | st.text(max_size=4), max_size=20).map("".join)
 
 OWN_HTML = re.compile(
@@ -74,7 +74,7 @@ def test_code_holds_whatever_it_is_given(text: str) -> None:
     """Neither a span nor a block can be left, and a hidden mark in it is none."""
     for made in (f"before {code(text)} after", f"before\n\n{fence(text)}\n\nafter"):
         assert re.sub(r"\s+", "", outside(made).replace("(nothing)", "")) == "beforeafter"
-        assert not marks.owners(made)
+        assert not markers.owners(made)
         assert "\n<!--" not in made
 
 
@@ -102,8 +102,8 @@ def test_nothing_of_a_crash_gets_out_of_code(
     text = body.issue(crash, told)
     said = OWN_HTML.sub("", outside(text))
     assert not re.search(r"@|(?<!\w)#\d|http|<|>|!\w+!|Duplicate of|octocat", said), said
-    assert marks.owners(text) == {crash.id}
-    assert marks.owners(body.title(crash)) == frozenset()
+    assert markers.owners(text) == {crash.id}
+    assert markers.owners(body.title(crash)) == frozenset()
 
 
 @pytest.mark.parametrize("size", [0, 1, 511, 1025, 12 * 1024, 12 * 1024 + 1, 1_000_000])

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.github.patience import Patience, Refused
+from fuzzfarm.triage.github.retries import Patience, Refused
 from fuzzfarm.triage.tests.github_server import TOKEN
 
 SECONDARY = "You have exceeded a secondary rate limit. Please wait."

@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes.crash import Bisection, Seen, of
-from fuzzfarm.triage.github import body, marks, tally
-from fuzzfarm.triage.github.tally import Tally
+from fuzzfarm.triage.github import body, markers, occurrences
+from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.tests.filing import sighting
 from fuzzfarm.triage.text import safe
 
@@ -21,25 +21,27 @@ tallies = st.builds(
     versions=st.lists(names, max_size=3).map(lambda texts: tuple(sorted(set(texts)))),
     smallest=st.none() | st.tuples(st.integers(0, 9), st.sampled_from("ab")),
     bisections=st.dictionaries(names, st.tuples(times, names, names, names, names), max_size=2),
-).map(lambda one: tally.from_record(tally.to_record(one)))
+).map(lambda one: occurrences.from_record(occurrences.to_record(one)))
 
 
 @given(tallies, tallies, tallies)
 def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
     """In any order and any number of times the same: machines need not agree on who comes first."""
-    assert tally.joined(a, a) == a
-    assert tally.joined(a, b) == tally.joined(b, a)
-    assert tally.joined(tally.joined(a, b), c) == tally.joined(a, tally.joined(b, c))
-    assert tally.joined(a, b).count >= max(a.count, b.count)
+    assert occurrences.joined(a, a) == a
+    assert occurrences.joined(a, b) == occurrences.joined(b, a)
+    assert occurrences.joined(occurrences.joined(a, b), c) == occurrences.joined(
+        a, occurrences.joined(b, c)
+    )
+    assert occurrences.joined(a, b).count >= max(a.count, b.count)
 
 
 @given(tallies)
 def test_facts_survive_a_comment(one: Tally) -> None:
     """Written into a hidden mark and read back they are the same, whatever is in them."""
-    said = marks.facts("crash-0123456789ab", tally.to_record(one))
+    said = markers.facts("crash-0123456789ab", occurrences.to_record(one))
     assert said.count("-->") == 1
     assert "\n" not in said
-    assert tally.from_record(marks.read_facts(f"x\n{said}\ny", "crash-0123456789ab")) == one
+    assert occurrences.from_record(markers.read_facts(f"x\n{said}\ny", "crash-0123456789ab")) == one
 
 
 @given(
@@ -51,10 +53,10 @@ def test_facts_survive_a_comment(one: Tally) -> None:
 def test_what_a_person_broke_counts_as_not_said(value: object) -> None:
     """Any JSON in the place of facts is read without an error."""
     for name in ("runs", "older", "versions", "smallest", "bisections"):
-        record = {**tally.to_record(Tally()), name: value}
-        tally.from_record(record)
+        record = {**occurrences.to_record(Tally()), name: value}
+        occurrences.from_record(record)
     text = f"<!-- fuzzfarm facts crash-0123456789ab {json.dumps({'runs': value})} -->"
-    tally.from_record(marks.read_facts(text, "crash-0123456789ab"))
+    occurrences.from_record(markers.read_facts(text, "crash-0123456789ab"))
 
 
 def test_a_thousand_nights_fit_into_a_comment() -> None:
@@ -64,10 +66,10 @@ def test_a_thousand_nights_fit_into_a_comment() -> None:
     for night in range(1000):
         runs = {f"2025-{night:04}-{'x' * 90}": Seen(2, night * 86400.0, night * 86400.0 + 5)}
         now = dataclasses.replace(crash, runs=runs)
-        total = tally.joined(total, tally.of(now))
-        total = tally.joined(total, tally.of(now))
+        total = occurrences.joined(total, occurrences.of(now))
+        total = occurrences.joined(total, occurrences.of(now))
     assert total.count == 2000
-    assert len(total.runs) <= tally.MAX_RUNS
+    assert len(total.runs) <= occurrences.MAX_RUNS
 
 
 def test_the_worst_comment_fits() -> None:
@@ -76,4 +78,4 @@ def test_the_worst_comment_fits() -> None:
     runs = {f"{at}{long}": Seen(10**9, 1e9, 2e9 + at, (f"{at}{long}",)) for at in range(999)}
     found = {f"{at}{long}": Bisection(1e9, long, long, long, long) for at in range(99)}
     crash = dataclasses.replace(of(sighting()), runs=runs, bisections=found)
-    assert len(body.sightings(crash, tally.of(crash))) < 65_536
+    assert len(body.sightings(crash, occurrences.of(crash))) < 65_536

@@ -23,11 +23,11 @@ from fuzzfarm.harness.failures.failure import (
 )
 from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
 from fuzzfarm.harness.failures.frames import knows_subject
+from fuzzfarm.harness.failures.log_prefixes import shape, stripped
+from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
-from fuzzfarm.triage.tracebacks.logs import shape, stripped
-from fuzzfarm.triage.tracebacks.native import hung, last_death
 from fuzzfarm.triage.tracebacks.records import unwrapped
 from fuzzfarm.triage.tracebacks.tools import as_interpreter
 from fuzzfarm.triage.tracebacks.unmarked import narrowed

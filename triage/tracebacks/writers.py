@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.triage.tracebacks.logs import MAX_PREFIX
+from fuzzfarm.harness.failures.log_prefixes import MAX_PREFIX
 
 _BEGINNING: Final = re.compile(
     r"(?P<group>  \+ Exception Group Traceback \()|Traceback \(most recent call last\):"

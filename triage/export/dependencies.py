@@ -6,8 +6,8 @@ import dataclasses
 from collections.abc import Iterator
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.pieces import Import, Piece
-from fuzzfarm.triage.export.shelf import Shelf
+from fuzzfarm.triage.export.module_cache import Shelf
+from fuzzfarm.triage.export.statements import Import, Piece
 
 _BESIDE = ("__file__", "__path__")
 _FILES = ("importlib.resources", "importlib_resources", "pkg_resources")

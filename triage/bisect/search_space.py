@@ -21,13 +21,13 @@ from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.bisect.answer import shortened
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
-from fuzzfarm.triage.bisect.course import Course, OutOfTime, follow
-from fuzzfarm.triage.bisect.ledger import Ledger, open_ledger
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
 from fuzzfarm.triage.bisect.search import Verdict
+from fuzzfarm.triage.bisect.search_result import shortened
+from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
+from fuzzfarm.triage.bisect.version_cache import Ledger, open_ledger
 
 SHORT = 12
 """Digits of a commit that are shown and kept."""

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Bisection
-from fuzzfarm.triage.bisect.course import Course
 from fuzzfarm.triage.bisect.search import Edge, Verdict
+from fuzzfarm.triage.bisect.search_steps import Course
 
 LISTED = 6
 """Versions that a range is written out with; a longer one is told by its ends."""

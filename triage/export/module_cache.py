@@ -8,7 +8,7 @@ from collections.abc import Callable
 from importlib.machinery import ModuleSpec
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.pieces import Module, parse
+from fuzzfarm.triage.export.statements import Module, parse
 
 
 class Shelf:

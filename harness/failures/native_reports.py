@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import Failure, from_death
 from fuzzfarm.harness.failures.frames import DRIVER, LIBRARY, RUNNER, Sieve, is_library
-from fuzzfarm.triage.tracebacks.logs import shape, stripped
+from fuzzfarm.harness.failures.log_prefixes import shape, stripped
 
 _FATAL = re.compile(
     r"(?P<before>.*?)(?:Fatal Python error: (?P<error>.+)|(?P<late>Timeout \(.+\)!)"
