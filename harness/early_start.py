@@ -15,7 +15,7 @@ from fuzzfarm.targets.support import descriptors
 CODE = (
     "import sys; from fuzzfarm.harness.workers.__main__ import main; sys.exit(main(sys.argv[1:]))"
 )
-"""Program text of a child: what `-m fuzzfarm.harness.children` would run, started 14 ms sooner."""
+"""Program text of a child: what `-m fuzzfarm.harness.workers` would run, started 14 ms sooner."""
 
 ROOT = __file__.removesuffix("/fuzzfarm/harness/early_start.py")
 """Folder that the farm is imported from."""
@@ -49,7 +49,7 @@ def start(python: str) -> Started:
     os.set_inheritable(theirs.fileno(), True)
     pid = os.posix_spawn(
         python,
-        [python, "-P", "-c", CODE, "prepared", str(theirs.fileno())],
+        [python, "-P", "-c", CODE, "fork_server", str(theirs.fileno())],
         variables(python),
         file_actions=[
             (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),

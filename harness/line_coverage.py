@@ -89,7 +89,7 @@ def _batch(
     inputs = tuple(str(path.absolute()) for path in batch)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
     spec.write(scratch / "spec.json")
-    command = [str(job.environment.python), "-P", "-m", "fuzzfarm.harness.children", "trace"]
+    command = [str(job.environment.python), "-P", "-m", "fuzzfarm.harness.workers", "line_tracer"]
     # A confined child makes its own scratch folder. The paths of tests are relative to this one.
     stays = spec.sandbox or isinstance(job.selected.check, Tests)
     ended = subprocess.run(

@@ -1,1 +1,1 @@
-"""What must hold, of what: every package in here is a target; plain modules are the machinery."""
+"""The built-in targets, one package each, and the toolkit, discovery and support packages."""

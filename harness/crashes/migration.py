@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.failure import Failure, Frame, with_project
 from fuzzfarm.harness.failures.fingerprint import coarser, title
+from fuzzfarm.targets.support.moved import current_name
 
 NAME = "fuzzfarm"
 """The package that holds the rooms."""
@@ -86,5 +87,7 @@ def _is_ours(module: str) -> bool:
     """Whether the farm has a module of this name, or had one below a package that it has."""
     if module.partition(".")[0] not in _ROOMS or "." not in module:
         return False
-    path = pathlib.Path(ROOT, NAME, *module.split("."))
+    if module.startswith("harness.children."):
+        return True
+    path = pathlib.Path(ROOT, *current_name(f"{NAME}.{module}").split("."))
     return path.is_dir() or path.with_name(f"{path.name}.py").exists()

@@ -21,11 +21,11 @@ from collections.abc import Sequence
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
-    EVENT_LOOP,
     OURS,
     RAISER,
     Sieve,
     bare,
+    is_event_loop,
     place,
     qualified_place,
     test_of,
@@ -39,6 +39,7 @@ from fuzzfarm.harness.failures.statement import (
     shape,
     surroundings,
 )
+from fuzzfarm.targets.support.moved import original_name
 
 VERSION = 8
 """Changes whenever the same failure would get another fingerprint than before."""
@@ -108,7 +109,7 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
     name = origin(whole, Sieve(whole, own, libraries=False)).type
     if name in _FORMER or name.startswith(OURS):
-        then = _FORMER.get(name) or _type(name.removeprefix(OURS))
+        then = _FORMER.get(name) or _type(original_name(name).removeprefix(OURS))
         lines.append(_line(dataclasses.replace(fifth, type=then)))
     now = fingerprint(failure, own)
     return tuple(line for line in dict.fromkeys(lines) if line != now)
@@ -263,7 +264,7 @@ def _endless(link: Failure, sieve: Sieve) -> Frame | None:
     whose functions inputs mix as they like."""
     _, said, function = link.message.rpartition(ENDLESS_IN)
     in_loop = function.startswith(("selectors.", "asyncio."))
-    if in_loop and any(frame.module == EVENT_LOOP for frame in link.frames):
+    if in_loop and any(map(is_event_loop, link.frames)):
         return next(reversed(sieve.names(link.frames)), None)  # the coroutine that does not end
     name = function.rpartition(".")[2]
     inner = [at for at, frame in enumerate(link.frames) if said and bare(frame) == name]

@@ -22,6 +22,7 @@ from fuzzfarm.harness.failures.statement import (
     raises,
     states,
 )
+from fuzzfarm.targets.support.moved import original_name
 
 RAISER = "raises for its caller"
 ASSERTER = "asserts for its caller"
@@ -35,9 +36,9 @@ MAX_HELPERS = 3
 OURS = "fuzzfarm."
 """Begins the module of each frame that is the farm's own."""
 _CHECKS = f"{OURS}targets."
-EVENT_LOOP = f"{_CHECKS}event_loop"
-"""The module that runs asynchronous checks."""
-_NO_CHECKS = (f"{_CHECKS}oracles", f"{_CHECKS}awaiting", EVENT_LOOP)
+_EVENT_LOOP = f"{_CHECKS}event_loop"
+"""The original name of the module that runs asynchronous checks."""
+_NO_CHECKS = (f"{_CHECKS}oracles", f"{_CHECKS}awaiting", _EVENT_LOOP)
 _CHILD = re.compile(r"(^|[/\\])fuzzfarm[/\\]harness[/\\]")
 _RUNNERS = frozenset(
     ("atheris", "hypothesis", "pytest", "_pytest", "pluggy", "pytest_timeout", "xdist", "nose")
@@ -151,7 +152,9 @@ class Sieve:
         if tier == 0:
             return "not the subject's" if self._own else "not known to be the subject's"
         root = frame.module.partition(".")[0]
-        is_check = frame.module.startswith(_CHECKS) and frame.module not in _NO_CHECKS
+        is_check = (
+            frame.module.startswith(_CHECKS) and original_name(frame.module) not in _NO_CHECKS
+        )
         if frame.module.startswith(OURS) and not is_check:
             return "the farm"
         # A child is started as `__main__`; in a text, it may be the program that failed.
@@ -187,6 +190,11 @@ def knows_subject(failure: Failure) -> bool:
     return Sieve(failure, ()).is_strict
 
 
+def is_event_loop(frame: Frame) -> bool:
+    """Return whether a call is in the module that runs asynchronous checks."""
+    return original_name(frame.module) == _EVENT_LOOP
+
+
 def is_library(frame: Frame) -> bool:
     """Whether the call is in the standard library, judged by where it lies if that is known."""
     return is_standard(frame.module, frame.file)
@@ -209,7 +217,7 @@ def place(frame: Frame) -> str:
 
     What passes on a call is named by the function that it is written in, if that is known.
     """
-    module = frame.module.rpartition(".")[2]
+    module = original_name(frame.module).rpartition(".")[2]
     names = _written_in(frame)
     return module if names == ["<module>"] else f"{module}.{names[-1]}"
 

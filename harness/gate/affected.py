@@ -18,7 +18,17 @@ from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.toolkit.kinds import Tests, inputs_of, spelled
 
 _HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
-_WORKERS: Final = ("fuzzfarm.harness.children", "fuzzfarm.harness.engines.choices")
+_WORKERS: Final = tuple(
+    f"fuzzfarm.harness.{name}"
+    for name in (
+        "workers",
+        "engines",
+        "engines.atheris",
+        "engines.choices",
+        "engines.scenarios",
+        "engines.wire",
+    )
+)
 """Packages of what runs beside every target."""
 _SHOWN: Final = 1
 """Files that a reason names; the rest is counted."""

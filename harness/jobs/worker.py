@@ -63,7 +63,7 @@ process."""
 
 
 class _Started:
-    """A process of its own: `python -m fuzzfarm.harness.children ENGINE SPEC`."""
+    """A process of its own: `python -m fuzzfarm.harness.workers ENGINE SPEC`."""
 
     def __init__(self, arguments: list[str], fds: tuple[int, int, int], requests: bool) -> None:
         *ours, log = fds

@@ -164,7 +164,7 @@ def test_a_generator_is_rejected_in_one_line(farm: Farm) -> None:
 def test_the_contract_sees_what_asynchronous_checks_raise(farm: Farm) -> None:
     """It reports the failing seed, property and machine, and the generator."""
     program = (
-        "from fuzzfarm.targets import contract, registry\n"
+        "from fuzzfarm.targets.discovery import contract, registry\n"
         "print(*contract.problems(registry.discover().found['queue']), sep='\\n')"
     )
     command = [sys.executable, "-c", program]

@@ -24,7 +24,7 @@ class Reader:
 SCRIPT = """
 import ctypes, json, sys
 import atheris
-from fuzzfarm.harness.children import counts, instrument
+from fuzzfarm.harness.instrumentation import branch_counts as counts, import_hook as instrument
 from fuzzfarm.harness.instrumentation.comparisons import Compares
 from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])

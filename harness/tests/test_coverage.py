@@ -36,7 +36,7 @@ def test_incidence_agrees_with_sets(samples: list[bytes]) -> None:
 FUZZ = """
 import json, pathlib, sys
 import atheris
-from fuzzfarm.harness.children import coverage, instrument
+from fuzzfarm.harness.instrumentation import coverage, import_hook as instrument
 
 forgets, folder = sys.argv[1] == "forgets", pathlib.Path(sys.argv[2])
 instrument.install(["fuzzfarm.targets.canary.reference"])

@@ -43,7 +43,8 @@ def test_modules_that_were_imported_before_the_subject_guide_the_run(
 def test_a_signal_handler_of_the_farm_leaves_no_coverage(tmp_path: pathlib.Path) -> None:
     script = """
         import json, signal
-        from fuzzfarm.harness.children import instrument, life, preloaded
+        from fuzzfarm.harness.instrumentation import import_hook as instrument, preloaded
+        from fuzzfarm.harness.workers import lifecycle as life
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         from fuzzfarm.harness.workers.watchdog import Watch
         instrument.install(["json"], hooks=life.hooks())
@@ -69,7 +70,7 @@ def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path
     script = """
         import json, sys
         from atheris import instrument_bytecode
-        from fuzzfarm.harness.children import bytecode, instrument, omissions
+        from fuzzfarm.harness.instrumentation import code_cache as bytecode, import_hook as instrument, omissions
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         usual = instrument_bytecode.Instrumentor.trace_control_flow
 

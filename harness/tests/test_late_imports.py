@@ -90,7 +90,8 @@ def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -
     formats = "def read(data): return data\nfor number in range(3): number > 1 and read(number)"
     farm = write(tmp_path, {"toy/__init__.py": LAZY, "toy/formats.py": formats})
     script = """
-        from fuzzfarm.harness.children import instrument, late_imports, life
+        from fuzzfarm.harness.instrumentation import import_hook as instrument, late_imports
+        from fuzzfarm.harness.workers import lifecycle as life
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         instrument.install(["toy"], hooks=life.hooks())
         import toy

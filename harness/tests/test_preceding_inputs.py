@@ -31,7 +31,7 @@ FORGETFUL = Example(
 
 CONTRACT = """
 import pathlib
-from fuzzfarm.targets import contract, registry
+from fuzzfarm.targets.discovery import contract, registry
 print(contract.problems(registry.discover(pathlib.Path.cwd()).found["forgetful"]))
 """
 

@@ -1,4 +1,4 @@
-"""Starts a child: `python -m fuzzfarm.harness.children ENGINE ARGUMENT...`."""
+"""Starts a child: `python -m fuzzfarm.harness.workers ENGINE ARGUMENT...`."""
 
 from __future__ import annotations
 

@@ -25,13 +25,14 @@ from fuzzfarm.harness.workers import uncaught_errors
 _TAKEN: Final = (signal.SIGTERM, signal.SIGUSR1, signal.SIGVTALRM, signal.SIGPROF, signal.SIGALRM)
 """The signals that a worker handles. SIGALRM belongs to libFuzzer."""
 _CALLERS: Final = (
-    *(
-        "fuzzfarm.harness.children.",
-        "fuzzfarm.targets.pytest.",
-        "fuzzfarm.targets.toolkit.awaiting.",
-    ),
-    *("fuzzfarm.targets.toolkit.hypothesis_tests.", "fuzzfarm.targets.toolkit.event_loop."),
-    *("hypothesis.core.", "hypothesis.stateful.", "_pytest."),
+    "fuzzfarm.harness.",
+    "fuzzfarm.targets.pytest.",
+    "fuzzfarm.targets.toolkit.awaiting.",
+    "fuzzfarm.targets.toolkit.event_loop.",
+    "fuzzfarm.targets.toolkit.hypothesis_tests.",
+    "hypothesis.core.",
+    "hypothesis.stateful.",
+    "_pytest.",
 )
 """The modules that call the code under test. A fork ends when it gets back to one of them."""
 _NEVER_RETURN: Final = ("multiprocessing.", "subprocess.")

@@ -24,7 +24,7 @@ HEARTBEAT_S: Final = 0.5
 _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
 _INSTRUMENTS: Final = tuple(
-    f"/harness/children/{name}.py" for name in ("variants", "versions", "words")
+    f"/harness/instrumentation/{name}.py" for name in ("variants", "code_versions", "code_words")
 )
 _COMPILES: Final = ("/numba/core/compiler_lock.py",)
 

@@ -17,7 +17,6 @@ from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import forks, uncaught_errors
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
@@ -31,6 +30,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     inputs_of,
     spelled,
 )
+from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.choices.cases import Tells

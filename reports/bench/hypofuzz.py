@@ -15,7 +15,7 @@ from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers.loading import load_job
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.hypothesis_loop import recording
-from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.toolkit.references import load
 
 SPEC = "FUZZ_BENCH_SPEC"
 """Environment variable by which its worker processes find the spec."""

@@ -20,7 +20,7 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
-from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.toolkit.references import load
 
 ROUND = 5000
 """Examples of one round; the next one has another seed."""

@@ -9,8 +9,8 @@ from collections.abc import Callable
 
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.minimize_planted import CHECKS, plant
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.toolkit.kinds import Fuzz
+from fuzzfarm.targets.toolkit.references import load
 
 PACKAGE = "fuzzfarm.reports.bench.minimize_planted"
 NAMES = tuple(CHECKS)

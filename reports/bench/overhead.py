@@ -27,8 +27,9 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.discovery.registry import load, open_target
+from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.toolkit.kinds import Inputs, inputs_of
+from fuzzfarm.targets.toolkit.references import load
 
 ADDR_NO_RANDOMIZE = 0x0040000
 """Flag of `personality(2)`."""

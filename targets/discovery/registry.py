@@ -10,7 +10,6 @@ import dataclasses
 import functools
 import importlib
 import importlib.util
-import keyword
 import pathlib
 import pkgutil
 import re
@@ -20,9 +19,10 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from fuzzfarm.targets.support import old_names
-from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import SETTINGS, find_project
-from fuzzfarm.targets.toolkit.kinds import Check, Reference, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target
+from fuzzfarm.targets.toolkit.references import import_module, is_dotted, load
 
 NAME = re.compile(r"[a-z][a-z0-9_-]*")
 """What targets, checks and subjects are called."""
@@ -31,7 +31,7 @@ ENTRY_POINTS = "fuzzfarm.targets"
 FARM = "fuzzfarm"
 """The farm's own package: no user's may be called like it."""
 BUILT_IN = f"{FARM}.targets"
-MACHINERY = frozenset({"wire", "world"})
+MACHINERY = frozenset({"discovery", "support", "toolkit"})
 """Packages of the farm's own that are no targets."""
 
 
@@ -136,7 +136,7 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
     """The one target in `module`, after `sys_path` was appended to `sys.path`; or FarmError."""
     old_names.serve()
     _append(sys_path)
-    package = _import(module, f"target {module}")
+    package = import_module(module, f"target {module}")
     target = vars(package).get("TARGET")
     where = f"{module} ({package.__file__})"
     if target is None:
@@ -159,31 +159,6 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
         folder=folder,
         sys_path=sys_path,
     )
-
-
-def load(reference: Reference, needed_by: str = "") -> Any:
-    """The object that `"module:object.attribute"` names.
-
-    A module outside of the reference that is not installed is a MissingError; a reference that
-    leads nowhere, or a module that raises when imported, is a FarmError. `needed_by` opens the
-    line, e.g. `"subject redis-py of resp"`.
-    """
-    module_name, colon, path = reference.partition(":")
-    if not (colon and _dotted(module_name) and _dotted(path)):
-        raise FarmError(
-            f"{_of(needed_by)}{reference!r} is not a reference: write 'package.module:object'"
-        )
-    thing: Any = _import(
-        module_name, needed_by or f"reference {reference!r}", needed_by and reference
-    )
-    for attribute in path.split("."):
-        try:
-            thing = getattr(thing, attribute)
-        except AttributeError:
-            raise FarmError(
-                f"{_of(needed_by)}reference {reference!r}: {module_name} has no {path!r}"
-            ) from None
-    return thing
 
 
 def adapter(found: Found, subject_name: str) -> Any:
@@ -229,14 +204,14 @@ def _of_package(
     """A package that the project names: it is a target, or every package in it is one."""
     short = module.rpartition(".")[2]
     try:
-        if not _dotted(module) or module.partition(".")[0] == FARM:
+        if not is_dotted(module) or module.partition(".")[0] == FARM:
             raise FarmError(
                 f"{file}: {module!r} cannot hold targets: name an importable package of yours, "
                 f"other than {FARM}"
             )
         _append(roots)
         _check_origin(module, roots)
-        package = _import(module, f"{file}: targets package {module}")
+        package = import_module(module, f"{file}: targets package {module}")
     except FarmError as error:
         yield Broken(short, error)
         return
@@ -308,54 +283,6 @@ def _check_origin(module: str, roots: tuple[str, ...]) -> None:
 
 def _append(paths: tuple[str, ...]) -> None:
     sys.path.extend(path for path in paths if path not in sys.path)
-
-
-def _import(module: str, what: str, reference: str = "") -> types.ModuleType:
-    try:
-        return importlib.import_module(module)
-    except ModuleNotFoundError as error:
-        missing = error.name or ""
-        if missing == module or module.startswith(f"{missing}."):
-            named = f"reference {reference!r}: " if reference else ""
-            raise FarmError(
-                f"{what}: {named}there is no module {missing!r}: correct the name, or install it"
-            ) from error
-        top = missing.partition(".")[0]
-        if not top or top in sys.modules or importlib.util.find_spec(top) is not None:
-            raise FarmError(_raised(what, module, error)) from error
-        raise MissingError(
-            f"{what} needs {top}, which is not installed: pip install {top}"
-        ) from error
-    except (Exception, SystemExit) as error:
-        # Whatever a user's module does when imported is told in one line and must not end the farm.
-        raise FarmError(_raised(what, module, error)) from error
-
-
-def _raised(what: str, module: str, error: BaseException) -> str:
-    place = f" at {where}" if (where := _place(error)) else ""
-    said = f"{type(error).__name__}: {one_line(error)}"
-    return f"{what}: importing {module} raises {said}{place}: correct it"
-
-
-def _place(error: BaseException) -> str:
-    """`file:line` where it was raised, the import system and this file left out."""
-    if isinstance(error, SyntaxError) and error.filename:
-        return f"{error.filename}:{error.lineno}"
-    place, entry = "", error.__traceback__
-    while entry is not None:
-        file = entry.tb_frame.f_code.co_filename
-        if not file.startswith("<frozen") and file not in (__file__, importlib.__file__):
-            place = f"{file}:{entry.tb_lineno}"
-        entry = entry.tb_next
-    return place
-
-
-def _of(needed_by: str) -> str:
-    return f"{needed_by}: " if needed_by else ""
-
-
-def _dotted(text: str) -> bool:
-    return all(part.isidentifier() and not keyword.iskeyword(part) for part in text.split("."))
 
 
 @functools.cache

@@ -104,7 +104,8 @@ def at_address(address: str) -> Remote:
     """The runtime of the user's at `host:port`. FarmError unless it takes the farm's tokens."""
     entry = attached_servers.at(address, "functions")
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
-    where = f'${tokens.KEY}, or in the variable that password = "…" of [{attached_servers.TABLE}.NAME] names'
+    table = f"[{attached_servers.TABLE}.NAME]"
+    where = f'${tokens.KEY}, or in the variable that password = "…" of {table} names'
     if not key:
         raise FarmError(f"the runtime at {address} needs tokens: put its key in {where}")
     with contextlib.closing(Remote(address, key)) as runtime:

@@ -1,1 +1,1 @@
-"""Process-level services for all layers: errors, project settings, secrets and temporary folders."""
+"""Services for all layers: errors, project settings, secrets and temporary folders."""

@@ -16,9 +16,11 @@ from collections.abc import Iterable, Sequence
 from importlib.machinery import ModuleSpec, PathFinder
 from typing import Any, Final
 
+from fuzzfarm.targets.support.moved import current_name
+
 ROOMS: Final = ("targets", "corpus", "harness", "triage", "reports")
 _FARM: Final = __name__.partition(".")[0]
-_PLACE: Final = os.path.dirname(os.path.dirname(__file__))  # noqa: PTH120 - each child imports this
+_PLACE: Final = __file__.removesuffix("/targets/support/old_names.py")
 
 
 class _Finder:
@@ -40,7 +42,7 @@ class _Finder:
             found = PathFinder.find_spec(name, [entry for entry in sys.path if not _is_farm(entry)])
             if found is not None:
                 return found
-        today = f"{_FARM}.{name}"
+        today = current_name(f"{_FARM}.{name}")
         known = importlib.util.find_spec(today)
         if known is None:
             return None

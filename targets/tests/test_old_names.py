@@ -44,7 +44,8 @@ def test_a_module_has_both_names(farm: pathlib.Path, tmp_path: pathlib.Path) -> 
     code = """
 from targets.kinds import Target
 import targets.errors, targets.oracles
-import fuzzfarm.targets.toolkit.kinds as kinds, fuzzfarm.targets.support.errors, fuzzfarm.targets.toolkit.oracles
+import fuzzfarm.targets.toolkit.kinds as kinds
+import fuzzfarm.targets.support.errors, fuzzfarm.targets.toolkit.oracles
 assert Target is kinds.Target
 assert targets.errors is fuzzfarm.targets.support.errors
 assert targets.oracles is fuzzfarm.targets.toolkit.oracles

@@ -71,7 +71,7 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
 def test_listing_imports_no_subject_and_no_engine() -> None:
     """After everything was found, and what says so was imported, no subject was."""
     program = (
-        "import sys; from fuzzfarm.targets import registry, requirements, selection;"
+        "import sys; from fuzzfarm.targets.discovery import registry, requirements, selection;"
         "registry.discover();"
         "selection.select(['canary', ], registry.discover());"
         "print(*{name.partition('.')[0] for name in sys.modules})"
@@ -147,7 +147,8 @@ BROKEN = {
     "wrong": ("TARGET = 3\n", "is a int", "fuzzfarm.targets.toolkit.kinds.Target"),
     "absent": ("import nosuchmodule_q\n", "needs nosuchmodule_q", "pip install"),
     "empty": (
-        "from fuzzfarm.targets.toolkit.kinds import Target\nTARGET = Target(subjects={}, checks={})\n",
+        "from fuzzfarm.targets.toolkit.kinds import Target\n"
+        "TARGET = Target(subjects={}, checks={})\n",
         "has no subjects",
         "at least one",
     ),

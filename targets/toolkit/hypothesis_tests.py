@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import awaiting
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
+from fuzzfarm.targets.toolkit.references import load
 
 
 def test_of(check: Property | Machine, subject: object, where: str, max_examples: int) -> Any:

@@ -33,7 +33,7 @@ class Inputs:
     seeds: str = "seeds"
     dictionary: str | None = "dictionary.txt"
     grammar: Reference | None = None
-    """Reference to a `fuzzfarm.targets.toolkit.grammar.Grammar`, which names the next three above in
+    """Reference to a `fuzzfarm.Grammar`, which names the next three above in
     one."""
 
     def parts(self) -> Inputs:
@@ -145,7 +145,7 @@ class Fuzz(Terms):
     check: Reference
     summary: str
     grammar: Reference | None = dataclasses.field(default=None, kw_only=True)
-    """A `fuzzfarm.targets.toolkit.grammar.Grammar`: what inputs look like. It has the next three in one."""
+    """A `fuzzfarm.Grammar`: what inputs look like. It has the next three in one."""
     mutate: Reference | None = None
     """`mutate(data, max_size, random.Random) -> bytes`, mixed with libFuzzer's own."""
     strategy: Reference | None = None

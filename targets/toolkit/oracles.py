@@ -8,7 +8,7 @@ class Violation(AssertionError):
 
     >>> raise Violation("chunks: frames differ from one piece", "fed 3+4 bytes: …")
     Traceback (most recent call last):
-    fuzzfarm.targets.toolkit.oracles.Violation: chunks: frames differ from one piece: fed 3+4 bytes: …
+    Violation: chunks: frames differ from one piece: fed 3+4 bytes: …
     """
 
     def __init__(self, oracle: str, detail: str = "") -> None:

@@ -17,7 +17,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.frames import EVENT_LOOP
+from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
@@ -176,7 +176,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
     if case.found.built_in:
         return False
     frames = (frame for link in links(case.crash.example.failure) for frame in link.frames)
-    if any(frame.module.startswith((EVENT_LOOP, "asyncio.")) for frame in frames):
+    if any(is_event_loop(frame) or frame.module.startswith("asyncio.") for frame in frames):
         return True
     if not all(closure.embeds(_start(one)[0]) for one in (case.check.check, case.subject.adapter)):
         return True

@@ -19,10 +19,10 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries, input_sequences
 from fuzzfarm.targets.toolkit.kinds import Check, OfBytes, Tests, Wire
+from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.pool import Pool, Way

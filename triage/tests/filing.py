@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import outcome
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.crashes.store import change, record
@@ -23,9 +23,10 @@ from fuzzfarm.triage.commands.file import command
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, GitHub
 
 RUN = (
-    "import sys; from fuzzfarm.harness import outcome; from fuzzfarm.triage.commands import file; "
+    "import sys; from fuzzfarm.harness import exit_status; "
+    "from fuzzfarm.triage.commands import file; "
 )
-RUN += "sys.exit(outcome.run(file.command))"
+RUN += "sys.exit(exit_status.run(file.command))"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMIT_S = 120.0
 
@@ -79,7 +80,7 @@ class Desk:
         """Exit code, stdout and stderr of `triage file`, by default of all crashes and for real."""
         names = [arg for arg in args if arg.startswith("crash-")]
         default = [] if names or "--all-new" in args else ["--all-new"]
-        code = outcome.run(command, [*arguments(self.hub, self.home, yes), *default, *args])
+        code = exit_status.run(command, [*arguments(self.hub, self.home, yes), *default, *args])
         shown = self.capsys.readouterr()
         assert TOKEN not in shown.out + shown.err
         return code, shown.out, shown.err

@@ -147,7 +147,7 @@ def import_one(home: Home, farm: Farm, data: bytes) -> None:
 
 def broken_promises(farm: Farm) -> str:
     """What the contract test of the fragile target says; a process forgets what it imported."""
-    code = "from fuzzfarm.targets import contract, registry;" + (
+    code = "from fuzzfarm.targets.discovery import contract, registry;" + (
         "print(contract.problems(registry.discover().found['fragile']))"
     )
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}

@@ -68,6 +68,7 @@ _CHILD_DIED = re.compile(
 )
 _OURS = {
     **TYPES,
+    "fuzzfarm.targets.oracles.Violation": "Violation",
     **{f"{kind.__module__}.{kind.__name__}": kind.__name__ for kind in (Hang, Violation)},
 }
 """The farm's own classes as a traceback calls them → as a failure does."""

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.engines.choices.cases import Case, of_test
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.references import load
 
 
 class Drawn:

@@ -11,9 +11,9 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.toolkit import machine_load, remarks
 from fuzzfarm.targets.toolkit.kinds import Suite
+from fuzzfarm.targets.toolkit.references import load
 
 
 class Engine:

@@ -1,7 +1,7 @@
 """The engine of `Wire` checks: plays seeds, and then dialogs that boofuzz makes, one by one.
 
-boofuzz is in a process of its own (`fuzzfarm.targets.toolkit.wire`), so its dialogs are made while the
-server is busy with those before.
+boofuzz is in a process of its own (`fuzzfarm.targets.toolkit.wire`), so its dialogs are made while
+the server is busy with those before.
 """
 
 from __future__ import annotations

@@ -6,10 +6,11 @@ from __future__ import annotations
 from typing import Any, cast
 
 from fuzzfarm.reports.bench.choices.cases import ANY, Case
-from fuzzfarm.targets.discovery.registry import Found, adapter, discover, load
+from fuzzfarm.targets.discovery.registry import Found, adapter, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.kinds import Machine
+from fuzzfarm.targets.toolkit.references import load
 
 SIGN = "+"
 """Sign between target and fault."""

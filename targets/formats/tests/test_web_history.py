@@ -10,7 +10,8 @@ import pytest
 
 SCRIPT = """
 import sys
-from fuzzfarm.targets import registry, resource
+from fuzzfarm.targets.discovery import registry
+from fuzzfarm.targets.toolkit import resource
 resource.every = 1
 adapter, check, data = sys.argv[1:]
 module, _, name = adapter.partition(":")

@@ -38,7 +38,7 @@ PROGRAM: Final = """
 import sys
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.discovery.registry import load
+from fuzzfarm.targets.toolkit.references import load
 resource.every = 1
 name, check, data = sys.argv[1:]
 server = load(TARGET.subjects[name].adapter)()

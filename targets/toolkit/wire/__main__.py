@@ -19,9 +19,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import BinaryIO, Final
 from unittest import mock
 
-from fuzzfarm.targets.discovery.registry import load
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.wire import EXTRA
 from fuzzfarm.targets.toolkit.wire.deliveries import delivered, one_by_one
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write

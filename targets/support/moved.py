@@ -1,0 +1,87 @@
+"""The table of modules that have moved. Old imports and old crash IDs both depend on it."""
+
+from __future__ import annotations
+
+_PREFIX = "fuzzfarm.targets."
+MOVED = {
+    "attached": "discovery.attached_servers",
+    "awaiting": "toolkit.awaiting",
+    "busy": "toolkit.machine_load",
+    "connects": "support.connects",
+    "contract": "discovery.contract",
+    "cpu_time": "toolkit.cpu_time",
+    "credentials": "support.credentials",
+    "descriptors": "support.descriptors",
+    "dictionaries": "toolkit.dictionaries",
+    "drawing": "toolkit.drawing",
+    "errors": "support.errors",
+    "escaping": "support.escaping",
+    "event_loop": "toolkit.event_loop",
+    "exemptions": "toolkit.deviations",
+    "faults": "toolkit.faults",
+    "grammar": "toolkit.grammar",
+    "growth": "toolkit.growth",
+    "hypotheses": "toolkit.hypothesis_tests",
+    "kinds": "toolkit.kinds",
+    "landmarks": "toolkit.custom_coverage",
+    "leftovers": "toolkit.leftovers",
+    "liveness": "toolkit.liveness",
+    "masking": "support.masking",
+    "memory": "toolkit.memory_network",
+    "memory_loop": "toolkit.memory_loop",
+    "offers": "discovery.project_targets",
+    "old_names": "support.old_names",
+    "oracles": "toolkit.oracles",
+    "own_folder": "support.temporary_folders",
+    "patterns": "discovery.patterns",
+    "permissions": "toolkit.permissions",
+    "project": "support.project",
+    "pytest_plugin": "discovery.pytest_plugin",
+    "registry": "discovery.registry",
+    "remarks": "toolkit.remarks",
+    "removal": "support.removal",
+    "requirements": "discovery.requirements",
+    "resource": "toolkit.resource",
+    "rows": "toolkit.input_sequences",
+    "saved": "support.text_encoding",
+    "scenario": "toolkit.scenario",
+    "selection": "discovery.selection",
+    "spellings": "support.secret_spellings",
+    "streams": "support.output_streams",
+    "tables": "support.settings_tables",
+    "twists": "toolkit.text_mutations",
+    "unpatched": "support.unpatched",
+    "uv_program": "support.uv_program",
+    "vocabulary": "toolkit.vocabulary",
+    "wire": "toolkit.wire",
+    "world": "toolkit.world",
+    "world.apart": "toolkit.world.namespaces",
+    "world.real": "toolkit.world.real_sockets",
+    "world.stuck": "toolkit.world.hang_detection",
+}
+"""Old name → current name, both below `fuzzfarm.targets`. A package takes its modules along."""
+_ORIGINAL = {current: old for old, current in MOVED.items()}
+
+
+def current_name(module: str) -> str:
+    """Return the name that a module has now.
+
+    >>> current_name("fuzzfarm.targets.world.hosts")
+    'fuzzfarm.targets.toolkit.world.hosts'
+    """
+    return _translated(module, MOVED)
+
+
+def original_name(module: str) -> str:
+    """Return the name that a module had before it moved. Fingerprints are made of these names."""
+    return _translated(module, _ORIGINAL)
+
+
+def _translated(module: str, table: dict[str, str]) -> str:
+    """Replace the longest prefix of a module's name that the table has."""
+    if not module.startswith(_PREFIX):
+        return module
+    name = prefix = module.removeprefix(_PREFIX)
+    while prefix and prefix not in table:
+        prefix = prefix.rpartition(".")[0]
+    return f"{_PREFIX}{table[prefix]}{name.removeprefix(prefix)}" if prefix else module

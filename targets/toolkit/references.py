@@ -1,0 +1,87 @@
+"""Imports the objects that `"module:object"` references name, and explains what goes wrong."""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import keyword
+import sys
+import types
+from typing import Any
+
+from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+
+
+def load(reference: str, needed_by: str = "") -> Any:
+    """The object that `"module:object.attribute"` names.
+
+    A module outside of the reference that is not installed is a MissingError; a reference that
+    leads nowhere, or a module that raises when imported, is a FarmError. `needed_by` opens the
+    line, e.g. `"subject redis-py of resp"`.
+    """
+    module_name, colon, path = reference.partition(":")
+    if not (colon and is_dotted(module_name) and is_dotted(path)):
+        raise FarmError(
+            f"{_of(needed_by)}{reference!r} is not a reference: write 'package.module:object'"
+        )
+    thing: Any = import_module(
+        module_name, needed_by or f"reference {reference!r}", needed_by and reference
+    )
+    for attribute in path.split("."):
+        try:
+            thing = getattr(thing, attribute)
+        except AttributeError:
+            raise FarmError(
+                f"{_of(needed_by)}reference {reference!r}: {module_name} has no {path!r}"
+            ) from None
+    return thing
+
+
+def import_module(module: str, what: str, reference: str = "") -> types.ModuleType:
+    """Import a module. Raise FarmError or MissingError with a line that begins with `what`."""
+    try:
+        return importlib.import_module(module)
+    except ModuleNotFoundError as error:
+        missing = error.name or ""
+        if missing == module or module.startswith(f"{missing}."):
+            named = f"reference {reference!r}: " if reference else ""
+            raise FarmError(
+                f"{what}: {named}there is no module {missing!r}: correct the name, or install it"
+            ) from error
+        top = missing.partition(".")[0]
+        if not top or top in sys.modules or importlib.util.find_spec(top) is not None:
+            raise FarmError(_raised(what, module, error)) from error
+        raise MissingError(
+            f"{what} needs {top}, which is not installed: pip install {top}"
+        ) from error
+    except (Exception, SystemExit) as error:
+        # Whatever a user's module does when imported is told in one line and must not end the farm.
+        raise FarmError(_raised(what, module, error)) from error
+
+
+def _raised(what: str, module: str, error: BaseException) -> str:
+    place = f" at {where}" if (where := _place(error)) else ""
+    said = f"{type(error).__name__}: {one_line(error)}"
+    return f"{what}: importing {module} raises {said}{place}: correct it"
+
+
+def _place(error: BaseException) -> str:
+    """`file:line` where it was raised, the import system and this file left out."""
+    if isinstance(error, SyntaxError) and error.filename:
+        return f"{error.filename}:{error.lineno}"
+    place, entry = "", error.__traceback__
+    while entry is not None:
+        file = entry.tb_frame.f_code.co_filename
+        if not file.startswith("<frozen") and file not in (__file__, importlib.__file__):
+            place = f"{file}:{entry.tb_lineno}"
+        entry = entry.tb_next
+    return place
+
+
+def _of(needed_by: str) -> str:
+    return f"{needed_by}: " if needed_by else ""
+
+
+def is_dotted(text: str) -> bool:
+    """Return whether a text is a dotted name of Python."""
+    return all(part.isidentifier() and not keyword.iskeyword(part) for part in text.split("."))
