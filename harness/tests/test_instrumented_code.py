@@ -70,7 +70,8 @@ def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path
     script = """
         import json, sys
         from atheris import instrument_bytecode
-        from fuzzfarm.harness.instrumentation import code_cache as bytecode, import_hook as instrument, omissions
+        from fuzzfarm.harness.instrumentation import code_cache as bytecode, omissions
+        from fuzzfarm.harness.instrumentation import import_hook as instrument
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         usual = instrument_bytecode.Instrumentor.trace_control_flow
 

@@ -16,6 +16,7 @@ from fuzzfarm.harness.tests.farm import places_of_code
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.discovery import contract, registry, selection
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 ROOT = pathlib.Path(scaffold.__file__).parents[2]
@@ -89,7 +90,7 @@ def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> Non
     new("cron")
     (cron,) = selection.select(["cron"], registry.discover(tmp_path))
     assert isinstance(cron.check, Fuzz)
-    check = registry.load(cron.check.check)
+    check = references.load(cron.check.check)
     subject = registry.adapter(cron.found, "sample")()
     for data in (b"", b"3:abc,", b"03:abc,", b"3:ab,", b"9999999999:", b":,", b"-1:,", b"\xff"):
         check(data, subject)

@@ -23,6 +23,7 @@ from fuzzfarm.targets.toolkit import (
     dictionaries,
     hypothesis_tests,
     input_sequences,
+    references,
     resource,
 )
 from fuzzfarm.targets.toolkit.kinds import (
@@ -124,7 +125,7 @@ def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
                     yield from _of_choices(found, check, f"{where}@{subject}", adapted[subject])
             continue
         try:
-            call = awaiting.checking(registry.load(check.check, where), f"{where}: {check.check}")
+            call = awaiting.checking(references.load(check.check, where), f"{where}: {check.check}")
         except FarmError as refused:
             yield str(refused)
             continue
@@ -217,11 +218,11 @@ def _of_inputs(found: Found, check: Fuzz | Wire, inputs: Inputs, where: str) -> 
     samples = [path.read_bytes() for path in seeds]
     try:
         if inputs.mutate is not None:
-            yield from _of_mutate(check, where, registry.load(inputs.mutate, where), samples)
+            yield from _of_mutate(check, where, references.load(inputs.mutate, where), samples)
         if inputs.tokens is not None:
-            yield from _of_tokens(where, registry.load(inputs.tokens, where), samples)
+            yield from _of_tokens(where, references.load(inputs.tokens, where), samples)
         if inputs.strategy is not None:
-            registry.load(inputs.strategy, where)
+            references.load(inputs.strategy, where)
     except FarmError as refused:
         yield str(refused)
 

@@ -13,6 +13,7 @@ import pytest
 from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.toolkit import references
 
 TARGET = '''"""{summary}"""
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
@@ -245,8 +246,8 @@ def test_the_nearest_pyproject_with_the_table_counts(tmp_path: pathlib.Path) -> 
 
 def test_a_reference_names_an_object() -> None:
     """A module's attribute, or an attribute's attribute."""
-    assert registry.load("json:loads").__name__ == "loads"
-    assert registry.load("json:JSONDecoder.decode").__name__ == "decode"
+    assert references.load("json:loads").__name__ == "loads"
+    assert references.load("json:JSONDecoder.decode").__name__ == "decode"
 
 
 @pytest.mark.parametrize(
@@ -265,7 +266,7 @@ def test_a_reference_names_an_object() -> None:
 def test_a_reference_that_leads_nowhere_is_told(reference: str, said: str) -> None:
     """As a user's mistake, not as something that could be installed."""
     with pytest.raises(FarmError, match=r".") as caught:
-        registry.load(reference, "check parse of mine")
+        references.load(reference, "check parse of mine")
     assert type(caught.value) is FarmError
     assert said in str(caught.value)
     assert "check parse of mine" in str(caught.value)
@@ -292,13 +293,13 @@ def test_missing_and_broken_modules_are_told_apart(
     )
     monkeypatch.syspath_prepend(str(tmp_path))
     with pytest.raises(MissingError) as missing:
-        registry.load("mine.absent:x", "subject s of t")
+        references.load("mine.absent:x", "subject s of t")
     assert str(missing.value) == (
         "subject s of t needs nosuchmodule_q, which is not installed: pip install nosuchmodule_q"
     )
     with pytest.raises(FarmError) as inner:
-        registry.load("mine.inner:x")
+        references.load("mine.inner:x")
     assert type(inner.value) is FarmError
     with pytest.raises(FarmError) as raises:
-        registry.load("mine.raises:x", "check c of t")
+        references.load("mine.raises:x", "check c of t")
     assert f"ValueError: two lines at {tmp_path / 'mine' / 'raises.py'}:3" in str(raises.value)

@@ -6,9 +6,9 @@ from __future__ import annotations
 class Violation(AssertionError):
     """A promise was broken. `oracle` (few distinct values, no input in it) names the crash.
 
-    >>> raise Violation("chunks: frames differ from one piece", "fed 3+4 bytes: …")
+    >>> raise Violation("chunks: frames differ", "fed 3+4 bytes: …")
     Traceback (most recent call last):
-    Violation: chunks: frames differ from one piece: fed 3+4 bytes: …
+    fuzzfarm.targets.toolkit.oracles.Violation: chunks: frames differ: fed 3+4 bytes: …
     """
 
     def __init__(self, oracle: str, detail: str = "") -> None:

@@ -10,7 +10,6 @@ from typing import Any, Final
 
 import pytest
 
-from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.mysql import (
     CLIENTS,
     TARGET,
@@ -38,7 +37,7 @@ from fuzzfarm.targets.mysql.tests.dialogs import (
     prepared,
     table,
 )
-from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit import faults, references, resource
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -79,7 +78,7 @@ FOUND_BY: Final[dict[str, tuple[str, bytes]]] = {
 def _check(name: str) -> Any:
     check = TARGET.checks[name]
     assert isinstance(check, Fuzz)
-    return registry.load(check.check, name)
+    return references.load(check.check, name)
 
 
 @pytest.fixture(autouse=True)
@@ -119,7 +118,7 @@ VALID: Final = dialog(*table(*ROWS), OK, ERROR, *table(*ROWS, end=MORE), *table(
 @pytest.mark.parametrize("command", range(8))
 def test_every_client_understands_a_plain_dialog(name: str, command: int) -> None:
     """Two tables, OK, an error, whatever the client does to get them."""
-    subject = registry.load(TARGET.subjects[name].adapter, name)()
+    subject = references.load(TARGET.subjects[name].adapter, name)()
     payloads = [OK, ERROR, OK] if command == 4 else list(Dialog.read(VALID).packets)
     plain = [each if isinstance(each, bytes) else each.payload for each in payloads]
     if command == 2:
@@ -220,7 +219,7 @@ def test_a_value_may_be_refused_whatever_the_other_packets_are(
     name: str, kind: int, value: bytes
 ) -> None:
     """`int` and its kind say that a value is not of its column's type."""
-    subject = registry.load(TARGET.subjects[name].adapter, name)()
+    subject = references.load(TARGET.subjects[name].adapter, name)()
     packets.check(dialog(*table(value, kinds=(kind,)), b"\xff"), subject)
 
 

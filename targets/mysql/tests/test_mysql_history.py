@@ -38,7 +38,7 @@ PROGRAM: Final = """
 import sys
 from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.mysql import TARGET, roundtrip
-subject = registry.load(TARGET.subjects[sys.argv[1]].adapter, "adapter")()
+subject = references.load(TARGET.subjects[sys.argv[1]].adapter, "adapter")()
 roundtrip.check(bytes.fromhex(sys.argv[2]), subject)
 """
 

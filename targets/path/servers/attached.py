@@ -9,7 +9,6 @@ import pathlib
 import sys
 from typing import Final
 
-from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.path import asgi, wsgi
 from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Ask, Server
@@ -17,6 +16,7 @@ from fuzzfarm.targets.path.servers import tcp
 from fuzzfarm.targets.path.site import make
 from fuzzfarm.targets.path.vitals import Vitals
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
@@ -38,7 +38,7 @@ def attach(address: str) -> Server:
         return _watched(address, tcp.Client(place, rest).ask)
     if str(pathlib.Path.cwd()) not in sys.path:
         sys.path.append(str(pathlib.Path.cwd()))
-    app = registry.load(rest, address)
+    app = references.load(rest, address)
     if not callable(app):
         raise FarmError(f"{address!r} is a {type(app).__name__}, which cannot be called: {FORM}")
     log = capture()

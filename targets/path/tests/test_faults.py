@@ -7,11 +7,10 @@ from typing import Final
 
 import pytest
 
-from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.path import TARGET
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.servers.reference import server
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -34,7 +33,7 @@ CAUGHT: Final = (
     ("redirects-by-the-path", "contain", b"//docs"),
 )
 CHECKS: Final[dict[str, Callable[[bytes, Server], None]]] = {
-    name: registry.load(check.check)
+    name: references.load(check.check)
     for name, check in TARGET.checks.items()
     if isinstance(check, Fuzz)
 }

@@ -11,13 +11,14 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.discovery import registry, requirements
+from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.path import TARGET, contain, serve, total
 from fuzzfarm.targets.path.request import Request, parse
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.servers.attached import attach
 from fuzzfarm.targets.path.site import ORDINARY, make
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SUBJECTS = [
@@ -29,7 +30,7 @@ SUBJECTS = [
 
 @pytest.fixture(name="server", params=SUBJECTS, scope="module")
 def _server(request: pytest.FixtureRequest) -> Server:
-    made: Server = registry.load(TARGET.subjects[request.param].adapter)()
+    made: Server = references.load(TARGET.subjects[request.param].adapter)()
     return made
 
 

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
-from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.scheduler import TARGET
 from fuzzfarm.targets.scheduler.cron import dates, describe, match, parse, walk
 from fuzzfarm.targets.scheduler.cron.dialects import CRONITER
@@ -20,7 +19,7 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, R
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
 from fuzzfarm.targets.scheduler.subjects import reference
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Property
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -31,8 +30,8 @@ NOON = datetime.datetime(2024, 1, 1, 12)
 def runner(name: str, subject: Cron, examples: int) -> Callable[[], None]:
     check = TARGET.checks[name]
     assert isinstance(check, Property)
-    strategy = registry.load(check.strategy, name)()
-    call = registry.load(check.check, name)
+    strategy = references.load(check.strategy, name)()
+    call = references.load(check.check, name)
 
     @seed(1)
     @settings(
@@ -239,7 +238,7 @@ PACKAGES = ("croniter", "cronsim", "apscheduler", "cron_descriptor")
 @pytest.mark.parametrize("package", PACKAGES)
 def test_a_current_package_answers_plain_questions(package: str) -> None:
     pytest.importorskip(package)
-    subject: Cron = registry.load(
+    subject: Cron = references.load(
         f"fuzzfarm.targets.scheduler.subjects.{package}:subject", package
     )()
     for text in ("0 6 30 3 *", "*/15 * * * *", "0 0 13 * 5", "0 * * * */6"):
@@ -254,4 +253,4 @@ def test_every_reference_of_the_target_can_be_loaded() -> None:
     for name, check in TARGET.checks.items():
         for part in ("strategy", "check", "machine"):
             if hasattr(check, part):
-                registry.load(getattr(check, part), name)
+                references.load(getattr(check, part), name)
