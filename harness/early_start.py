@@ -49,7 +49,7 @@ def start(python: str) -> Started:
     os.set_inheritable(theirs.fileno(), True)
     pid = os.posix_spawn(
         python,
-        [python, "-P", "-c", CODE, "fork_server", str(theirs.fileno())],
+        [python, "-P", "-c", CODE, "fuzzfarm.harness.workers.fork_server", str(theirs.fileno())],
         variables(python),
         file_actions=[
             (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),

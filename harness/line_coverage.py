@@ -21,10 +21,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.line_tracer import ANSWER
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.targets.toolkit.kinds import Tests
 
 LIMIT_S = 1800.0
 """Wall seconds for all inputs of a job."""
+_PACKAGE = "fuzzfarm.harness.workers"
 BATCH = 500
 """Inputs per process: one that ends it (a segmentation fault) costs no more than its batch."""
 
@@ -67,10 +67,12 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
 
     FarmError or MissingError when the job cannot be run at all.
     """
+    if job.engine.forking is None:
+        raise FarmError(f"{job.name}: only Python code can be measured; select another check")
     done = lost = 0
     folder.mkdir(parents=True, exist_ok=True)
     batches = [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
-    if isinstance(job.selected.check, Tests):
+    if job.engine.capabilities.tests_project:
         batches.insert(0, ())  # its explicit examples
     for number, batch in enumerate(batches):
         with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
@@ -89,9 +91,9 @@ def _batch(
     inputs = tuple(str(path.absolute()) for path in batch)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
     spec.write(scratch / "spec.json")
-    command = [str(job.environment.python), "-P", "-m", "fuzzfarm.harness.workers", "line_tracer"]
+    command = [str(job.environment.python), "-P", "-m", _PACKAGE, f"{_PACKAGE}.line_tracer"]
     # A confined child makes its own scratch folder. The paths of tests are relative to this one.
-    stays = spec.sandbox or isinstance(job.selected.check, Tests)
+    stays = spec.sandbox or spec.tests_project
     ended = subprocess.run(
         [*command, str(scratch / "spec.json"), str(data.absolute())],
         stdin=subprocess.DEVNULL,

@@ -15,6 +15,7 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash, Example
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases
@@ -25,7 +26,6 @@ from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import OfBytes
 from fuzzfarm.triage.minimize.jobs import Options as Reduction
 from fuzzfarm.triage.minimize.jobs import Result, minimize_job
 
@@ -95,7 +95,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     if crash is None:
         return Hunt(found.name, fault, seconds=seconds, executions=executions)
     known = load(home, crash.crash)
-    is_drawn = not isinstance(found.target.checks[known.checks[0]], OfBytes)
+    is_drawn = engine_of(found.target.checks[known.checks[0]]).inputs.is_choices
     example = known.example
     if terms.minimizes:
         limit_s = MINIMIZE_DRAWN_S if is_drawn else MINIMIZE_S

@@ -10,12 +10,10 @@ import select
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from fuzzfarm.harness.engines.atheris.measure import REACHED
 from fuzzfarm.harness.exit_status import Broke as BrokeError
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.corpus_index import NEEDED, SPENT, lines_of
+from fuzzfarm.harness.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
 from fuzzfarm.harness.protocol.messages import Broke, Measured, Ready, Refused
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
@@ -52,11 +50,10 @@ def measure(
     while len(deadly) <= MOST_DEATHS:
         with temporary_folder("fuzzfarm-measure-") as scratch:
             spec = _spec(job, store, scratch, needed, (*passed_over, *deadly))
-            verdicts, code = _hear(job, spec)
+            verdicts, code, data = _hear(job, spec)
             if code == 0:
                 reached = json.loads((scratch / "job" / REACHED).read_text(encoding="ascii"))
                 return Reach(verdicts | deadly, *reached)
-            data = last_input.read(scratch / "job")
         if data is None:
             break
         deadly[hashlib.sha256(data).hexdigest()] = SPENT
@@ -83,16 +80,17 @@ def _spec(
     )
 
 
-def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int]:
-    """Verdicts of a worker by name of the input, and its exit code."""
+def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
+    """Run a worker, and return its verdicts by input, its exit code and its last input."""
     verdicts: dict[str, str] = {}
     limit_s, ended = START_LIMIT_S, None
-    worker = Worker("measure", job.environment.python, spec)
+    if job.engine.measure is None:
+        raise FarmError(f"{job.name}: engine {job.engine.name} cannot measure a corpus")
+    worker = Worker(job.engine.measure(job.setting), spec)
     try:
         while ended is None:
             select.select(worker.fds, (), (), LOOK_S)
             ended = worker.ended()
-            worker.stats()
             for message in worker.messages():
                 match message:
                     case Ready():
@@ -106,4 +104,4 @@ def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int]:
             worker.nudge_if_silent(limit_s)
     finally:
         worker.close()
-    return verdicts, ended
+    return verdicts, ended, worker.last_input()

@@ -26,7 +26,6 @@ from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Tests
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.gate.console import GateConsole
@@ -137,7 +136,7 @@ def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> 
 
 def _is_own(job: Job) -> bool:
     """Whether a job that nobody named tests code of the project."""
-    is_test = isinstance(job.selected.check, Tests)
+    is_test = job.engine.capabilities.tests_project
     return job.is_reference or is_test or not job.selected.found.built_in
 
 

@@ -30,7 +30,6 @@ from fuzzfarm.targets.discovery.patterns import is_path, names_in, with_fault
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.console import Console
@@ -127,7 +126,7 @@ def command(  # noqa: PLR0913, PLR0917 - one parameter per option
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         click.echo(f"left out: {line}", err=True)
     _must_be_allowed(jobs, yes)
-    suites_only = all(isinstance(job.selected.check, Suite) for job in jobs)
+    suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     options = Options(
         run=new_name(),
         selections=selections,

@@ -10,24 +10,22 @@ from typing import Any, Final
 
 from fuzzfarm.harness import gate
 from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.targets.toolkit.kinds import Tests, inputs_of, spelled
+from fuzzfarm.targets.toolkit.kinds import spelled
 
 _HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
-_WORKERS: Final = tuple(
-    f"fuzzfarm.harness.{name}"
-    for name in (
-        "workers",
-        "engines",
-        "engines.atheris",
-        "engines.choices",
-        "engines.scenarios",
-        "engines.wire",
-    )
+_WORKERS: Final = (
+    "fuzzfarm.harness.workers",
+    "fuzzfarm.harness.engines",
+    *(
+        f"fuzzfarm.harness.engines.{file.parent.name}"
+        for file in sorted(_HARNESS.glob("engines/*/__init__.py"))
+    ),
 )
 """Packages of what runs beside every target."""
 _SHOWN: Final = 1
@@ -58,7 +56,7 @@ class Changed:
 
 def name_of(selected: Selected) -> str:
     """Name of a target in a line about it: its own, or the tests that it consists of."""
-    if isinstance(selected.check, Tests):
+    if engine_of(selected.check).capabilities.tests_project:
         return spelled(selected.subject_name).argument
     return selected.found.name
 
@@ -165,7 +163,7 @@ def _modules(group: Sequence[Selected]) -> set[str]:
     for one in group:
         found.update(one.subject.instrument)
         argument = spelled(one.subject_name).argument
-        parts: tuple[Any, ...] = (one.check, one.subject, inputs_of(one.check, one.subject))
+        parts: tuple[Any, ...] = (one.check, one.subject, one.check.inputs(one.subject))
         texts = [getattr(part, field.name) for part in parts for field in dataclasses.fields(part)]
         for text in (argument, *texts):
             module, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")
@@ -178,7 +176,7 @@ def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
     """Files of a suite that pytest may collect."""
     found: list[pathlib.Path] = []
     for one in group:
-        if not isinstance(one.check, Tests):
+        if not engine_of(one.check).capabilities.tests_project:
             continue
         for word in shlex.split(spelled(one.subject_name).argument):
             path = pathlib.Path(word.partition("::")[0])

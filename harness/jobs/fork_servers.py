@@ -48,14 +48,14 @@ class Prepared:
             self._code = os.waitstatus_to_exitcode(status) if pid else None
         return self._code
 
-    def fork(self, engine: str, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
+    def fork(self, module: str, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
         """A worker for the job of this spec file, with its events, statistics and log.
 
         ConnectionError when the process takes no more jobs.
         """
         self._number += 1
         try:
-            self.ask({"number": self._number, "engine": engine, "spec": str(spec)}, fds)
+            self.ask({"number": self._number, "engine": module, "spec": str(spec)}, fds)
         except ConnectionError:
             if self._number > 1:
                 raise
@@ -152,7 +152,8 @@ def subject_of(job: Job) -> Hashable:
     """What jobs have in common whose workers come from one prepared process."""
     found, subject = job.selected.found, job.selected.subject_name
     permissions = job.selected.check.permissions  # a process cannot leave its sandbox
-    return job.environment.python, job.engine, found.module, subject, found.sys_path, permissions
+    engines = job.engine.name, job.usual_engine.name
+    return job.environment.python, engines, found.module, subject, found.sys_path, permissions
 
 
 class Stock:
@@ -164,17 +165,20 @@ class Stock:
         self._of: dict[Hashable, Prepared] = {}
         self._all: list[Prepared] = []
 
-    def begin(self, job: Job) -> Begin:
-        """What makes a worker for the job."""
+    def begin(self, job: Job) -> Begin | None:
+        """Return the function that forks a worker for the job; None if its engine cannot fork."""
+        if job.engine.forking is None:
+            return None
+        module = job.engine.forking.module
         subject = (subject_of(job), job.name if self._apart else "", job.uninstrumented)
         python = str(job.environment.python)
 
         def begin(spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
             if subject in self._of:
                 with contextlib.suppress(ConnectionError):  # it takes no more jobs, or has ended
-                    return self._of[subject].fork(job.engine, spec, fds)
+                    return self._of[subject].fork(module, spec, fds)
             prepared = self._of[subject] = self._new(python)
-            return prepared.fork(job.engine, spec, fds)
+            return prepared.fork(module, spec, fds)
 
         return begin
 

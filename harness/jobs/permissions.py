@@ -10,13 +10,13 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
-from fuzzfarm.targets.toolkit.kinds import Tests
 from fuzzfarm.targets.toolkit.permissions import Permissions
 
 VARIABLE: Final = "FUZZ_SANDBOX"
@@ -78,7 +78,7 @@ def project() -> Project:
 
 def permissions_of(selected: Selected, project: Project) -> Permissions:
     """Return the permissions of a check, before the paths that the project allows are added."""
-    if isinstance(selected.check, Tests):
+    if engine_of(selected.check).capabilities.tests_project:
         declared = Permissions(write=(_hypothesis_storage(),))
         declared = declared if project.settings.tests else EVERYTHING
     else:
@@ -95,7 +95,7 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
     """Return the sandbox of a check. `home` is the state directory, `root` the command's folder."""
     here, start = project(), pathlib.Path.cwd()
     permissions = permissions_of(selected, here)
-    is_suite = isinstance(selected.check, Tests)
+    is_suite = engine_of(selected.check).capabilities.tests_project
     if is_suite and here.settings.tests:
         _make_folders([_hypothesis_storage()], "the example database of Hypothesis")
     # A variable names a folder that the user wants to be used, whether or not it exists yet.

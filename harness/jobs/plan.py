@@ -7,6 +7,8 @@ import pathlib
 import sys
 from collections.abc import Sequence
 
+from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
+from fuzzfarm.harness.engines.registry import engine_named, engine_of, require_usable
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
@@ -14,22 +16,11 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries
 from fuzzfarm.targets.toolkit.kinds import (
     Inputs,
-    OfBytes,
-    Suite,
-    Tests,
-    engine_of,
-    inputs_of,
     spelled,
 )
-
-STOP_S = 0.5
-"""Between asking a worker to stop and killing it."""
-TEAR_DOWN_S = 2.0
-"""Wall seconds that a worker has to end in order, where fixtures have to be torn down."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -48,9 +39,19 @@ class Job:
     """Modules and functions that instrumentation was found to break during this run."""
 
     @property
-    def engine(self) -> str:
-        """The module of `fuzzfarm.harness.children` that drives it."""
-        return self.asked_engine or engine_of(self.selected.check)
+    def engine(self) -> Engine:
+        """The engine that fuzzes the check."""
+        return engine_named(self.asked_engine or self.selected.check.engine)
+
+    @property
+    def usual_engine(self) -> Engine:
+        """The engine whose format the stored inputs have, and which replays and minimizes them."""
+        return engine_of(self.selected.check)
+
+    @property
+    def setting(self) -> Setting:
+        """The argument with which an engine makes a program for this job."""
+        return Setting(self.selected, self.environment.python)
 
     @property
     def name(self) -> str:
@@ -58,14 +59,9 @@ class Job:
         return self.selected.name + (f"#{self.lane}" if self.lane > 1 else "")
 
     @property
-    def stop_s(self) -> float:
-        """Wall seconds that its worker has to end in order."""
-        return TEAR_DOWN_S if isinstance(self.selected.check, Tests) else STOP_S
-
-    @property
     def package(self) -> str:
         """What a crash id is made of: the distribution, or the subject when the farm has it."""
-        if isinstance(self.selected.check, Tests):  # wherever the suite is, and whatever part of it
+        if self.engine.capabilities.tests_project:  # the path of the tests must not count
             return spelled(self.selected.subject_name).name
         return self.selected.subject.package or self.selected.subject_name
 
@@ -84,26 +80,20 @@ class Job:
         subject = found.target.subject(self.selected.subject_name)  # without what a check requires
         program = any(text.startswith(PROGRAM) for text in subject.requires)
         others = found.target.on_purpose or subject.package or subject.argument or program
-        suite = isinstance(self.selected.check, Suite)  # it may be about somebody's project
+        suite = self.engine.capabilities.is_finite  # its scenarios may test the user's project
         return found.built_in and not others and not suite
 
     @property
     def source(self) -> str:
-        """Digest of the subject's code, where no index has it; see `sources.digest`."""
-        if self.environment.version is not None:
-            return ""
-        from fuzzfarm.harness.engines import (
-            source_digest,  # what reads metadata takes long to import
+        """A digest of the code under test; empty if a released version identifies it."""
+        return (
+            "" if self.environment.version is not None else self.usual_engine.digest(self.selected)
         )
-
-        subject = self.selected.subject
-        if isinstance(self.selected.check, Tests):  # all of the project may be under test
-            return source_digest.of_project(pathlib.Path.cwd())
-        modules = subject.instrument or (subject.adapter.partition(":")[0],)
-        return source_digest.digest(subject.package, modules, tuple(self.selected.found.sys_path))
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """What any child of the job is told, which works in this folder."""
+        engine = self.usual_engine
+        forking = engine.forking or Forking("")
         return Spec(
             job=self.name,
             package=self.selected.found.module,
@@ -113,6 +103,10 @@ class Job:
             sys_path=self.selected.found.sys_path,
             sandbox=self.sandbox(),
             uninstrumented=self.uninstrumented,
+            loader=forking.loader,
+            waits_for_server=forking.waits_for_server,
+            memory_limit=engine.capabilities.memory_limit,
+            tests_project=engine.capabilities.tests_project,
         )
 
     def sandbox(self) -> str:
@@ -122,7 +116,7 @@ class Job:
     @property
     def inputs(self) -> Inputs:
         """What its inputs look like."""
-        return inputs_of(self.selected.check, self.selected.subject)
+        return self.selected.check.inputs(self.selected.subject)
 
     @property
     def corpus(self) -> str:
@@ -160,8 +154,9 @@ def make_jobs(
     """
     selected, missing = require(select(texts, registry), pinned=bool(with_))
     extra = tuple(with_)
-    for item in selected:
-        _must_be_driven(item, engine)
+    if engine is not None:
+        for item in selected:
+            require_usable(engine, item)
     single = [
         Job(item, _environment(item, home, extra), extra, asked_engine=engine, home=home.root)
         for item in selected
@@ -175,23 +170,9 @@ def make_jobs(
     jobs = [
         dataclasses.replace(job, lane=lane + 1)
         for job in single
-        for lane in range(1 if isinstance(job.selected.check, Suite) else lanes)
+        for lane in range(lanes if job.engine.capabilities.runs_in_parallel else 1)
     ]
     return jobs, missing
-
-
-def _must_be_driven(item: Selected, engine: str | None) -> None:
-    """FarmError unless the engine can drive the check."""
-    usual = engine_of(item.check)
-    if engine in (None, usual):
-        return
-    strategy = inputs_of(item.check, item.subject).strategy
-    if engine == "choices" and isinstance(item.check, OfBytes) and strategy is not None:
-        return
-    reason = "it offers no strategy" if isinstance(item.check, OfBytes) else "it has no bytes"
-    raise FarmError(
-        f"--engine {engine} cannot drive {item.name}: {reason}; leave --engine out for {usual}"
-    )
 
 
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:

@@ -11,6 +11,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
@@ -95,7 +96,7 @@ def replaying(home: Home, job: Job) -> Iterator[Replayer]:
     """A process that has imported the job's subject and forks for every input."""
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("replay-", home.runs) as folder:
-        replayer = Replayer(job, folder)
+        replayer = replayer_for(job, folder)
         try:
             yield replayer
         finally:

@@ -16,8 +16,6 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from fuzzfarm.harness.early_start import CODE, variables
-from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
@@ -26,6 +24,7 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support import masking
 
 if TYPE_CHECKING:
+    from fuzzfarm.harness.engines.interface import Command, Program
     from fuzzfarm.harness.failures.failure import Failure
 
 NUDGE_S = 2.0
@@ -63,18 +62,18 @@ process."""
 
 
 class _Started:
-    """A process of its own: `python -m fuzzfarm.harness.workers ENGINE SPEC`."""
+    """A process that was started from an engine's command, and not forked."""
 
-    def __init__(self, arguments: list[str], fds: tuple[int, int, int], requests: bool) -> None:
+    def __init__(self, command: Command, fds: tuple[int, int, int], requests: bool) -> None:
         *ours, log = fds
         self._process = subprocess.Popen(
-            arguments,
+            command.arguments,
             stdin=subprocess.PIPE if requests else subprocess.DEVNULL,
             stdout=log,
             stderr=log,
             pass_fds=ours,
             process_group=0,
-            env=variables(arguments[0]),
+            env=command.variables,
         )
         self.pid = self._process.pid
         self.poll, self.wait = self._process.poll, self._process.wait
@@ -98,12 +97,11 @@ class _Started:
 
 
 class Worker:
-    """One running child: a process of its own, or what `begin` makes of the spec."""
+    """One running program of an engine. It is started by `begin`, or else from its command."""
 
     def __init__(
         self,
-        engine: str,
-        python: pathlib.Path,
+        program: Program,
         spec: Spec,
         *,
         requests: bool = False,
@@ -115,10 +113,9 @@ class Worker:
         fds = (self._messages.child_fd, self._stats.child_fd)
         spec = dataclasses.replace(spec, event_fd=fds[0], stats_fd=fds[1])
         spec = dataclasses.replace(spec, secrets=tuple(masking.current().secrets))
-        self._roots = spec.sys_path
+        self._program, self._spec = program, spec
         path = self.folder / "spec.json"
         spec.write(path)
-        arguments = [str(python), "-P", "-c", CODE, engine, str(path)]
         self._log = Log(self.folder)
         with contextlib.ExitStack() as undo, contextlib.ExitStack() as of_child:
             for pipe in (self._messages, self._stats):
@@ -127,7 +124,9 @@ class Worker:
             undo.callback(self._log.close)
             all_fds = (*fds, of_child.enter_context(self._log.open()).fileno())
             self._process = (
-                _Started(arguments, all_fds, requests) if begin is None else begin(path, all_fds)
+                begin(path, all_fds)
+                if begin
+                else _Started(program.command(spec, path), all_fds, requests)
             )
             undo.pop_all()
         self.paused = False
@@ -140,6 +139,7 @@ class Worker:
         self._starved_s = 0.0
         """Seconds that it had waited for a processor by then."""
         self._hung = False
+        self._used_too_much = False
         self._fork: int | None = None
 
     @property
@@ -161,8 +161,11 @@ class Worker:
         self._process.request(data)
 
     def messages(self) -> list[Message]:
-        """What the child said since the last call."""
+        """Return the new messages: the child's own, and those that its output stands for."""
+        # The output is read first, so that none of it overtakes the child's `Begun`.
+        output = self._stats.lines()
         heard = [said for said in map(from_line, self._messages.lines()) if said is not None]
+        heard += [message for line in output for message in self._program.parse(self._spec, line)]
         for message in heard:
             self._process.hear(message)
             if isinstance(message, Begun):
@@ -172,10 +175,6 @@ class Worker:
             self._used_s = used_s(self._fork or self.pid)
             self._nudged_s = None
         return heard
-
-    def stats(self) -> list[str]:
-        """libFuzzer's lines since the last call."""
-        return [line.decode("utf-8", "replace") for line in self._stats.lines()]
 
     def ended(self) -> int | None:
         """Exit code, negative for a signal; None while it runs. Never blocks."""
@@ -234,14 +233,14 @@ class Worker:
         self._log.close()
 
     def nudge_if_silent(self, limit_s: float) -> None:
-        """End an execution that neither uses CPU time nor ends.
+        """End an execution that has been silent for `limit_s`, with the engine's signals.
 
-        First SIGUSR1, which Python code that sleeps turns into a hang and goes on; if the child
-        stays silent, or was busy all the time, SIGABRT, which ends it with its stack written (it
-        hangs inside C code).
+        A child that sleeps first gets the wake signal, with which it can report a hang and go on.
+        One that stays silent, or was busy all the time, gets the abort signal and then SIGKILL.
         """
         now = time.monotonic()
-        if self.paused or now - self.heard_s < limit_s:
+        wake, abort = self._program.wake_signal, self._program.abort_signal
+        if abort is None or self.paused or now - self.heard_s < limit_s:
             return
         # On a busy machine it may have to wait for a processor before it can react.
         starved = starved_s(self._fork or self.pid)
@@ -249,31 +248,47 @@ class Worker:
             now -= starved - self._starved_s
         if self._nudged_s is None:
             self._nudged_s, self._starved_s = now, starved
-            self._hung = used_s(self._fork or self.pid) - self._used_s > DEAF_S
-            self.send(signal.SIGABRT if self._hung else signal.SIGUSR1)
+            was_busy = used_s(self._fork or self.pid) - self._used_s > DEAF_S
+            self._hung = was_busy or wake is None
+            self.send(abort if was_busy or wake is None else wake)
         elif now - self._nudged_s > NUDGE_S and not self._hung:
             self._hung = True
-            self.send(signal.SIGABRT)
+            self.send(abort)
         elif now - self._nudged_s > 2 * NUDGE_S:
             self._send_group(signal.SIGKILL)
 
-    def death(self, code: int) -> Failure:
-        """The failure that the child's end stands for."""
-        # Few children die, and all runs begin with a worker.
-        from fuzzfarm.harness.failures.failure import as_hang, from_death
+    def abort(self) -> None:
+        """End the process that executes, with its stack if the engine has a signal for that."""
+        self.send(self._program.abort_signal or signal.SIGKILL)
 
-        failure = from_death(cause_of(code), self._fault_text(), self._roots)
-        if not self._hung:
+    def limit_resident_memory(self, limit_mib: int) -> None:
+        """Kill a child that exceeds the limit, if its engine leaves that to the supervisor."""
+        is_watched = self._spec.memory_limit == "resident"
+        if is_watched and resident_bytes(self._fork or self.pid) > limit_mib << 20:
+            self._used_too_much = True
+            self.send(signal.SIGKILL)
+
+    def death(self, code: int) -> Failure | None:
+        """Return the failure that ended the child; None if it only asks to be restarted."""
+        # Few children die, and importing this module would delay the start of every run.
+        from fuzzfarm.harness.failures.failure import as_hang
+
+        failure = self._program.failure(self._spec, code)
+        used_too_much, self._used_too_much = self._used_too_much, False
+        if failure is not None and used_too_much:
+            return dataclasses.replace(failure, kind="memory", type="MemoryError")
+        if failure is None or not self._hung:
             return failure
         self._hung, self._nudged_s = False, None
         return as_hang(failure)
 
-    def _fault_text(self) -> str:
-        """What faulthandler wrote when the process died; empty when nothing."""
-        try:
-            return (self.folder / "fault.txt").read_text(encoding="utf-8", errors="replace")
-        except FileNotFoundError:
-            return ""
+    def last_input(self) -> bytes | None:
+        """Return the input that was running when the child ended; None if there was none."""
+        return self._program.last_input(self._spec)
+
+    def executions(self) -> int:
+        """Return how many executions the current process has begun."""
+        return self._program.executions(self._spec)
 
     def _send_group(self, number: signal.Signals) -> None:
         if self.pid:
@@ -297,3 +312,12 @@ def used_s(pid: int) -> float:
         return int(text.rpartition(")")[2].split()[11]) / os.sysconf("SC_CLK_TCK")
     except (OSError, IndexError, ValueError):
         return 0.0
+
+
+def resident_bytes(pid: int) -> int:
+    """Return the resident memory of a process; 0 if it has ended."""
+    try:
+        pages = pathlib.Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]
+    except (OSError, IndexError):
+        return 0
+    return int(pages) * os.sysconf("SC_PAGE_SIZE")

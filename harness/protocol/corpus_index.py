@@ -14,6 +14,8 @@ from typing import Final
 
 CLAIMED: Final = ""
 """Not measured yet; no other subject may have it removed."""
+REACHED: Final = "reached.json"
+"""The result of a measuring worker: the features of the needed inputs, and those of all."""
 NEEDED: Final = "+"
 """Reaches something that no smaller input reaches."""
 IDLE: Final = "-"

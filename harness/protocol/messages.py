@@ -80,6 +80,23 @@ class Progress(NamedTuple):
     """The scenario of a suite that is running."""
 
 
+INITIAL: Final = "initial"
+IMPORTED: Final = "imported"
+SEARCH: Final = "search"
+
+
+class Coverage(NamedTuple):
+    """The coverage that a worker has reached, and the origin of the latest increase.
+
+    It is `INITIAL` once the first inputs have run, `IMPORTED` for inputs of the corpus or of other
+    workers, and `SEARCH` for the worker's own finds. Only those earn a job more time.
+    """
+
+    edges: int
+    features: int
+    origin: str
+
+
 class Sighting(NamedTuple):
     """An execution failed in a way that is new to this worker, or with a smaller input, which is in
     the file `input`; `failure` is a record as of `failure.to_record`."""
@@ -179,6 +196,7 @@ Message = (
     | Ended
     | Over
     | Progress
+    | Coverage
     | Sighting
     | Blocked
     | Growing

@@ -23,7 +23,7 @@ class Spec:
     event_fd: int = -1
     """Pipe for JSON lines to the supervisor."""
     stats_fd: int = -1
-    """Pipe that libFuzzer's own lines go to."""
+    """Pipe for the fuzzer's own output, which the engine turns into messages."""
     seed: int = 1
     corpus: str = ""
     """Folder that new inputs go to. What is in it is run first, unless there is a `store`."""
@@ -64,7 +64,15 @@ class Spec:
     uninstrumented: tuple[str, ...] = ()
     """Modules and functions that run without instrumentation; see `exclusions`."""
     probe: str = ""
-    """For a replay: the engine whose instrumentation it is to use. Empty: it uses none."""
+    """For a replay: the worker module whose instrumentation it uses. Empty: it uses none."""
+    loader: str = ""
+    """A reference to the engine's function that loads the check; empty: a function of bytes."""
+    memory_limit: str = "address-space"
+    """The kind of memory limit that the engine asks for."""
+    tests_project: bool = False
+    """Whether all of the user's project is under test, instead of the subject's modules."""
+    waits_for_server: bool = False
+    """Whether an execution may sleep for its whole time limit without being a hang."""
 
     def write(self, path: pathlib.Path) -> None:
         """Store as JSON at `path`."""

@@ -9,7 +9,6 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.corpus_claims import Claims
 from fuzzfarm.harness.runs.inbox import Inbox
-from fuzzfarm.targets.toolkit.kinds import engine_of
 
 CLAIMS, INBOXES = ".claims", ".new"
 
@@ -49,4 +48,4 @@ def reader_of(job: Job) -> str:
     What one engine needs, another may see nothing in.
     """
     name = job.selected.subject_name
-    return name if job.engine == engine_of(job.selected.check) else f"{name}~{job.engine}"
+    return name if job.engine is job.usual_engine else f"{name}~{job.engine.name}"

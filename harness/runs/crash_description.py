@@ -13,10 +13,8 @@ from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
-from fuzzfarm.targets.pytest.stored import test_of
 from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.toolkit import input_sequences
-from fuzzfarm.targets.toolkit.kinds import OfBytes, Tests
 
 MOST_LETTERS: Final = 70
 """Letters of an input, or of a line of code, that are shown."""
@@ -33,16 +31,17 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     frame = blamed(example.failure, example.own)
     place = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
     package = job.selected.subject.package
+    is_bytes = not job.usual_engine.inputs.is_choices
     return CrashTold(
         crash=crash.id,
         title=crash.title,
         place=place,
         code=_cut(frame.source or frame.statement) if frame else "",
         whose=f"{package} {job.subject_version or ''}".strip() if package else "",
-        input=_shown(crash, isinstance(job.selected.check, OfBytes)),
+        input=_shown(crash, is_bytes),
         size_bytes=len(crash.data),
         replay=crash.replay + suffix,
-        behind=_before(crash, isinstance(job.selected.check, OfBytes)),
+        behind=_before(crash, is_bytes),
         test=_test(crash, job),
         causes=_causes(example.failure, example.own),
     )
@@ -50,10 +49,10 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
 
 def _test(crash: Crash, job: Job) -> str:
     """Return the name of the Hypothesis test that failed; empty for a check of bytes."""
-    selected = job.selected
-    if isinstance(selected.check, Tests):
-        return test_of(input_sequences.split(crash.example.shown)[-1]) or ""
-    return "" if isinstance(selected.check, OfBytes) else crash.example.selection.partition("@")[0]
+    inputs = job.usual_engine.inputs
+    if inputs.test_name is not None:
+        return inputs.test_name(input_sequences.split(crash.example.shown)[-1]) or ""
+    return crash.example.selection.partition("@")[0] if inputs.is_choices else ""
 
 
 def _causes(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:

@@ -10,8 +10,8 @@ from typing import Final
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.instrumentation.exclusions import EVERYTHING, LISTING
+from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.runs.culprit_search import Candidates, Names, Search
 
 REPEATS: Final = 5
@@ -62,7 +62,7 @@ class Diagnosis:
         self._folder = folder
         self._steady = steady
         self._search: Search | None = None
-        self._replayer: Replayer | None = None
+        self._replayer: ForkReplayer | None = None
         self._steps = self._experiments()
         self._experiment = next(self._steps)
         self._done = 0
@@ -133,7 +133,7 @@ class Diagnosis:
     def _begin(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
         job = dataclasses.replace(self._job, uninstrumented=self._experiment.excluded)
-        self._replayer = Replayer(job, self._folder, steady=self._steady, instrumented=True)
+        self._replayer = ForkReplayer(job, self._folder, steady=self._steady, instrumented=True)
         self._done = 0
         if self._data is None:
             self._replayer.prepare()

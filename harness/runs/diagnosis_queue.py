@@ -16,7 +16,6 @@ from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
 from fuzzfarm.harness.runs.reproduction import Trials, Verdict
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.targets.pytest.stored import stored
-from fuzzfarm.targets.toolkit.kinds import Suite, Tests
 
 MAX_DIAGNOSES: Final = 50
 """Failures of one check that are diagnosed in a run; further ones are called flaky."""
@@ -132,8 +131,10 @@ class DiagnosingTrials(Trials):
         """Return the case of a symptom, which may be new; None if there is to be none."""
         key, selected = _key(symptom.job, fingerprint), symptom.job.selected
         if key not in self._cases:
-            is_instrumented = selected.subject.instrument or isinstance(selected.check, Tests)
-            is_slow = isinstance(selected.check, Suite)  # its scenarios take minutes
+            engine = symptom.job.engine
+            names_code = selected.subject.instrument or engine.capabilities.tests_project
+            is_instrumented = engine.forking is not None and names_code
+            is_slow = engine.capabilities.is_finite  # its scenarios take minutes
             is_known = key in self._innocent or key in self._explained
             is_spent = self._counts[selected.name] >= MAX_DIAGNOSES
             if not is_instrumented or is_slow or is_known or is_spent:

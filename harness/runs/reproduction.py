@@ -12,8 +12,8 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.runs import preceding_inputs
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 _LEFT_BEHIND = ("exception", "oracle", "death")
 """Kinds of failures that earlier inputs may be needed for; others are near their limits."""
@@ -47,13 +47,14 @@ class Suspect:
         """Number of tries after which it is flaky if none failed; 0: it counts as it is."""
         if self.regression:
             return 1
-        check = self.job.selected.check
-        return check.retries if isinstance(check, Suite) else TRIES
+        return self.job.selected.check.reproduction_attempts(TRIES)
 
     @property
     def may_be_left_behind(self) -> bool:
         """Whether earlier inputs may be needed for it; scenarios of a suite take minutes each."""
-        return self.failure.kind in _LEFT_BEHIND and not isinstance(self.job.selected.check, Suite)
+        engine = self.job.usual_engine
+        replays_sequences = engine.forking is not None and not engine.capabilities.is_finite
+        return self.failure.kind in _LEFT_BEHIND and replays_sequences
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -245,7 +246,7 @@ class Trials:
             key = (subject_of(job), job.selected.name if self._steady else "", number)
             if key not in self._replayers:
                 folder = self._folder / f"replayer-{len(self._replayers)}"
-                self._replayers[key] = Replayer(job, folder, steady=self._steady)
+                self._replayers[key] = replayer_for(job, folder, steady=self._steady)
             if not self._replayers[key].busy:
                 self._replayers[key].turn_to(job)
                 return self._replayers[key]

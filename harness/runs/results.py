@@ -14,7 +14,6 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import exit_code
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 
 def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
@@ -53,7 +52,7 @@ def not_tested(
         was_cut_short = code == MissingError.exit_code and totals.executions > 1
         if not running.started or (refusal and not was_cut_short):
             continue
-        is_suite = isinstance(job.selected.check, Suite)  # each scenario is retried by itself
+        is_finite = job.engine.capabilities.is_finite  # each scenario is retried by itself
         unconfirmed = max(
             source(job, totals.failures) for source in (findings.unconfirmed, remedies.unremedied)
         )
@@ -63,7 +62,7 @@ def not_tested(
             is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
             instrument=job.selected.subject.instrument,
             failures=totals.failures.total(),
-            unconfirmed=(0, "") if is_suite else unconfirmed,
+            unconfirmed=(0, "") if is_finite else unconfirmed,
             untested=totals.untested,
             blocked=totals.blocked,
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),

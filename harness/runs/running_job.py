@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import pathlib
-import re
 import sys
 import time
 from collections.abc import Iterator
@@ -16,11 +15,13 @@ from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker, starved_s
-from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.messages import (
+    IMPORTED,
+    INITIAL,
     Apart,
     Begun,
     Blocked,
+    Coverage,
     Died,
     Loading,
     Message,
@@ -37,22 +38,15 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.suite_counts import Tally
 from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
-from fuzzfarm.targets.toolkit.kinds import OfBytes
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
-_STATS = re.compile(
-    r"^#\d+\s+(?P<what>\w+)\s+cov: (?P<edges>\d+) ft: (?P<features>\d+) corp: (?P<corpus>\d+)"
-)
 STILLBORN = 3
 """A job whose worker dies so often in a row before it is ready is given up."""
 KILLED = 30
 """Deaths in a row before a job is given up where somebody else killed the last: that says
 little."""
-DEAR = 10
-"""Where only counting ends a job, a test case of Hypothesis counts as so many executions: it takes
-as long."""
 MAX_LOG_BYTES = 16 << 20
 START_LIMIT_S = 120.0
 """Wall seconds that a worker has to import and instrument its subject."""
@@ -137,7 +131,7 @@ class Running:
         """Whether an execution has begun, even if the worker has not said so yet."""
         if self.totals.executions or self.worker is None:
             return self.totals.executions > 0
-        return self.ready and last_input.executions(self.worker.folder) > 0
+        return self.ready and self.worker.executions() > 0
 
     @property
     def waited_s(self) -> float:
@@ -169,7 +163,7 @@ class Running:
         )
         self.ready, self._died, self.started = False, None, True
         self._asked_s = time.monotonic()
-        self.worker = Worker(job.engine, job.environment.python, spec, begin=stock.begin(job))
+        self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
 
     def begin_again(self) -> None:
         """End the worker and forget what it ran into; the next one has other exclusions."""
@@ -218,10 +212,8 @@ class Running:
         executions = self._options.executions
         if executions is None or not self._options.steady:
             return None if executions is None else executions + self.totals.repeated
-        dear = not isinstance(self.job.selected.check, OfBytes)
-        return (
-            -(-executions // (DEAR if dear else 1)) + self.stored * processes + self.totals.repeated
-        )
+        cost = self.job.usual_engine.capabilities.execution_cost
+        return -(-executions // cost) + self.stored * processes + self.totals.repeated
 
     def _next_seed(self) -> int:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
@@ -231,13 +223,17 @@ class Running:
         worker = self.worker
         if worker is None:
             return []
-        for found in filter(None, map(_STATS.match, worker.stats())):
-            self._cover(found)
-        rest = [message for said in worker.messages() for message in self._take(said)]
+        rest: list[Message] = []
+        for message in worker.messages():
+            if isinstance(message, Coverage):
+                self._cover(message)
+            else:
+                rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
         if self._loading_starved_s is not None:
             limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
         worker.nudge_if_silent(limit_s)
+        worker.limit_resident_memory(self.job.selected.check.memory_mib)
         return rest
 
     def _take(self, message: Message) -> Iterator[Message]:
@@ -279,13 +275,13 @@ class Running:
                 self.totals.add(message, self._before)
         yield message
 
-    def _cover(self, found: re.Match[str]) -> None:
+    def _cover(self, coverage: Coverage) -> None:
         before = self.totals.features
-        self.totals.edges = max(self.totals.edges, int(found["edges"]))
-        self.totals.features = max(before, int(found["features"]))
-        if found["what"] == "INITED" and self._inherited is None:
+        self.totals.edges = max(self.totals.edges, coverage.edges)
+        self.totals.features = max(before, coverage.features)
+        if coverage.origin == INITIAL and self._inherited is None:
             self._inherited = self.totals.features
-        elif found["what"] == "RELOAD" and self._inherited is not None:
+        elif coverage.origin == IMPORTED and self._inherited is not None:
             self._inherited += self.totals.features - before  # of the corpus, or of other workers
 
     def reap(self, ended: bool) -> Death | None:
@@ -300,8 +296,7 @@ class Running:
             return None
         apart, self._apart = self._apart, False
         code, pid = self._died or (worker.ended() or 0, worker.pid)
-        failure, data = worker.death(code), last_input.read(worker.folder)
-        is_replaced = code == last_input.REPLACED and data is None  # by the worker's own leak watch
+        failure, data = worker.death(code), worker.last_input()
         self._count(worker)
         if ended:
             self.discard()
@@ -312,7 +307,7 @@ class Running:
             self.discard()  # or a fork that died last would be counted again in each round
         if self.refused is not None or (self.over and not died_last) or apart:
             return None
-        if is_replaced:
+        if failure is None:  # the worker ended itself before a leak could fill it
             self.go_on()
             return None
         if not self.ready:
@@ -335,7 +330,7 @@ class Running:
         self.discard()
 
     def _count(self, worker: Worker) -> None:
-        executed = self._before + last_input.executions(worker.folder)
+        executed = self._before + worker.executions()
         self.totals.executions = max(self.totals.executions, executed)
 
     def discard(self) -> None:

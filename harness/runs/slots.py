@@ -21,7 +21,6 @@ from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.seeds import stage_seeds
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 USEFUL_S = 0.5
 """Seconds of work for which it is worth beginning a job."""
@@ -55,7 +54,7 @@ class Places:
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
         slice_s = min(max(mean_s / 2, USEFUL_S), SLICE_S)
         self.turns = Turns([job.selected.check.weight for job in jobs], slice_s)
-        self.stop_s = max((job.stop_s for job in jobs), default=0.0)
+        self.stop_s = max((job.engine.capabilities.stop_s for job in jobs), default=0.0)
         """Wall seconds that workers have to end in order."""
         self.problems: list[tuple[str, Job]] = []
         """What a person should know of a job's inputs."""
@@ -93,7 +92,7 @@ class Places:
         crowded = len(waiting) > places and not self._options.steady
         for index in self.active():
             running = self.jobs[index]
-            if isinstance(running.job.selected.check, Suite):
+            if not running.job.engine.capabilities.can_pause:
                 continue
             surplus = len(self.active()) > places
             over = crowded and self.turns.is_over(index)

@@ -17,6 +17,8 @@ from typing import Any
 
 import pytest
 
+from fuzzfarm.harness.engines.atheris.engine import WORKER
+from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
@@ -280,7 +282,7 @@ def test_the_last_byte_of_memory_ends_nothing(tmp_path: Path, seed: bytes) -> No
         sys_path=(str(project),),
         executions=200,
     )
-    worker = Worker("atheris", Path(sys.executable), spec)
+    worker = Worker(PythonProgram(WORKER, Path(sys.executable)), spec)
     try:
         assert worker.wait(20)
         messages = hear(worker)

@@ -12,6 +12,8 @@ from typing import TypeVar
 
 import pytest
 
+from fuzzfarm.harness.engines.atheris.engine import WORKER
+from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.fork_servers import Fork, Prepared
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Died, Ended, Ready
@@ -71,9 +73,9 @@ def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Wor
     )
 
     def fork(path: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
-        return prepared.fork("atheris", path, fds)
+        return prepared.fork(WORKER, path, fds)
 
-    return Worker("atheris", pathlib.Path(sys.executable), spec, begin=fork)
+    return Worker(PythonProgram(WORKER, pathlib.Path(sys.executable)), spec, begin=fork)
 
 
 @contextlib.contextmanager

@@ -14,11 +14,13 @@ from typing import Any
 
 import pytest
 
+from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.batches import CANCELLED, HEADER, LEAVE, TRY, TRY_APART, WANT, Want
 from fuzzfarm.harness.protocol.messages import Other, Ready, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
+from fuzzfarm.harness.workers import minimize
 
 LIMIT_S = 20.0
 EXAMPLES = {
@@ -70,7 +72,9 @@ class Child:
         self.cancel_below(0)
         roots = (str(project),)
         spec = Spec(name, f"examples.{name}", "read", "own", str(self._folder), sys_path=roots)
-        self.worker = Worker("minimize", pathlib.Path(sys.executable), spec, requests=True)
+        self.worker = Worker(
+            PythonProgram(minimize.__name__, pathlib.Path(sys.executable)), spec, requests=True
+        )
         self._number = 0
         self._trying = False
         self.others: list[tuple[int, str]] = []

@@ -16,11 +16,14 @@ from pathlib import Path
 
 import pytest
 
+from fuzzfarm.harness.engines import libfuzzer_output
+from fuzzfarm.harness.engines.atheris.engine import WORKER
+from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Message
+from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Broke, Coverage, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
 from fuzzfarm.targets.support import descriptors
@@ -50,7 +53,12 @@ def start(tmp_path: Path) -> Iterator[Start]:
         python = tmp_path / f"python-{len(workers)}"
         python.write_text(f'#!/bin/sh\nexec "{sys.executable}" "{script}" "$5"\n')
         python.chmod(0o755)
-        workers.append(Worker("any", python, spec(tmp_path / f"job-{len(workers)}")))
+        workers.append(
+            Worker(
+                PythonProgram("any", python, libfuzzer_output.parse),
+                spec(tmp_path / f"job-{len(workers)}"),
+            )
+        )
         return workers[-1]
 
     yield begin
@@ -74,7 +82,7 @@ def canary(folder: Path) -> Worker:
         str(folder / "job"),
         corpus=str(folder / "corpus"),
     )
-    return Worker("atheris", Path(sys.executable), told)
+    return Worker(PythonProgram(WORKER, Path(sys.executable)), told)
 
 
 def texts(worker: Worker, count: int = 1) -> list[str]:
@@ -272,7 +280,6 @@ def test_a_child_that_closes_its_pipes_is_still_stopped(start: Start) -> None:
     worker = start(f"os.closerange(3, 4096)\n{FOREVER}")
     assert select.select([worker.fds[0]], [], [], LIMIT_S)[0]
     assert worker.messages() == []
-    assert worker.stats() == []
     assert worker.ended() is None
     worker.ask_to_stop()
     assert worker.wait(LIMIT_S)
@@ -284,13 +291,12 @@ def test_stats_and_output_have_their_own_ways(start: Start) -> None:
     worker = start(
         """
         print("printed")
-        os.write(spec["stats_fd"], b"#1\\tINITED \\xff\\n#2 to")
+        os.write(spec["stats_fd"], b"#1\\tINITED cov: 2 ft: 3 \\xff\\n#2 to")
         say(os.environ["PYTHONHASHSEED"] + sys.stdin.read())
         """
     )
-    assert texts(worker) == ["0"]
     assert worker.wait(LIMIT_S)
-    assert worker.stats() == ["#1\tINITED \ufffd"]
+    assert worker.messages() == [Broke("0"), Coverage(2, 3, INITIAL)]
     assert (worker.folder / "log.txt").read_text() == "printed\n"
     worker.send(signal.SIGTERM)  # it ended: nobody is there to be hit
     worker.ask_to_stop()

@@ -1,4 +1,4 @@
-"""Starts a child: `python -m fuzzfarm.harness.workers ENGINE ARGUMENT...`."""
+"""Starts a child process: `python -m fuzzfarm.harness.workers MODULE ARGUMENT...`."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import sys
 
 
 def main(arguments: list[str]) -> int:
-    """Run the engine, a module of this package, with the arguments behind its name."""
+    """Call the `main` of the named module with the remaining arguments."""
     from fuzzfarm.harness.workers import startup
 
     startup.begin()
-    from fuzzfarm.harness.workers.engines import module_of  # imported with what was kept
+    import importlib
 
-    code: int = module_of(arguments[0]).main(arguments[1:])
+    code: int = importlib.import_module(arguments[0]).main(arguments[1:])
     return code
 
 

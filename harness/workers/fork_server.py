@@ -2,8 +2,8 @@
 
 It starts blank and imports what an engine needs while the supervisor still plans; the first job
 says which subject it is for. A request is one datagram on its socket, with the `number` of a job:
-- `spec`, the path of its spec file, and `engine`, with descriptors for events, statistics and log:
-  load the job and fork a worker;
+- `spec`, the path of its spec file, and `engine`, its worker module, with descriptors for events,
+  statistics and log: load the job and fork a worker;
 - `again`, the path of a file that says what changes: fork another worker, as the last one died.
 Answers go to the events of the job: what its fork says itself, `died` (a new fork can go on), or
 `ended`.
@@ -31,7 +31,6 @@ from typing import Any, Final, NoReturn
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Apart, Died, Ended
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.harness.workers.engines import module_of
 from fuzzfarm.targets.support import descriptors
 
 MOST_BYTES: Final = 1 << 20
@@ -118,7 +117,7 @@ class Prepared:
         for other in self._jobs.values():
             if other.loaded is not None and other.loaded.suite is not None:
                 return other.loaded
-        return lifecycle.load(module_of(job.engine).DRIVE, job.spec, job.channel)
+        return lifecycle.load(lifecycle.drive_of(job.engine), job.spec, job.channel)
 
     def _fork(self, number: int, job: _Job) -> int | None:
         if threading.active_count() > 1:
@@ -196,7 +195,7 @@ def _work(job: _Job) -> NoReturn:
     code = 1
     try:
         signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
-        code = lifecycle.work(module_of(job.engine).DRIVE, job.spec, job.channel, job.loaded)
+        code = lifecycle.work(lifecycle.drive_of(job.engine), job.spec, job.channel, job.loaded)
     except BaseException:  # it must not go on as the process that it was forked from
         traceback.print_exc()
     os._exit(code)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import faulthandler
+import importlib
 import os
 import pathlib
 import signal
@@ -51,6 +52,14 @@ class Drive:
 
     make: Callable[[Spec, Channel, Loaded], Engine]
     rewrite: Rewrite | None = None
+    probe: Callable[[Spec, Callable[[], object]], None] | None = None
+    """Calls a function with the engine's hooks in place; see `probe`."""
+
+
+def drive_of(module: str) -> Drive:
+    """Return the `DRIVE` of an engine's worker module."""
+    drive: Drive = importlib.import_module(module).DRIVE
+    return drive
 
 
 def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:

@@ -9,6 +9,13 @@ import resource
 import signal
 
 _PR_SET_PDEATHSIG = 1
+_limits_address_space = True
+
+
+def configure(memory_limit: str) -> None:
+    """Choose the kind of memory limit. The supervisor enforces a `resident` one from outside."""
+    global _limits_address_space  # noqa: PLW0603 - a limit holds for the whole process
+    _limits_address_space = memory_limit == "address-space"
 
 
 def die_with_parent() -> None:
@@ -47,6 +54,8 @@ def limit_memory(more_mib: int) -> None:
 
     Only the soft limit changes: a server that this process starts may have more (`world/process`).
     """
+    if not _limits_address_space:
+        return
     pages = int(pathlib.Path("/proc/self/statm").read_text(encoding="ascii").split()[0])
     limit = pages * resource.getpagesize() + more_mib * 1024 * 1024
     soft, hard = resource.getrlimit(resource.RLIMIT_AS)

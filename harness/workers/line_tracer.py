@@ -22,7 +22,6 @@ from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.pytest.stored import stored, test_of
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Tests
 
 if TYPE_CHECKING:
     from coverage import Coverage
@@ -53,7 +52,7 @@ def main(arguments: list[str]) -> int:
     spec = read(pathlib.Path(arguments[0]))
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     target = open_target(spec.package).target
-    is_suite = isinstance(target.checks[spec.check], Tests)
+    is_suite = spec.tests_project
     tracer = coverage.Coverage(
         data_file=None if is_suite else arguments[1],
         branch=True,

@@ -4,41 +4,47 @@ from __future__ import annotations
 
 import dataclasses
 import importlib
-import inspect
 import os
 import random
 import sys
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
-from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import forks, uncaught_errors
+from fuzzfarm.harness.workers import forks, limits, uncaught_errors
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
-    OfBytes,
     Subject,
     Target,
-    Tests,
-    inputs_of,
     spelled,
 )
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.engines.choices.cases import Tells
     from fuzzfarm.targets.pytest.suite import TestSuite
 
 PYTEST = "fuzzfarm.targets.pytest"
 """The target of people's own suites."""
+BYTES_LOADER = "fuzzfarm.harness.engines.bytes_loader:load_function"
+"""The loader of checks that are functions of bytes."""
 Mutate = Callable[[bytes, int, random.Random], bytes]
+
+
+class Tells(Protocol):
+    """What runs stored test cases, as `Case` does."""
+
+    def run(self, stored: bytes, subject: object, /) -> None:
+        """Run one; what the test raises escapes."""
+
+    def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
+        """Run one, and say line by line what runs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -62,6 +68,20 @@ class Loaded:
         return self.subject.instrument
 
 
+class LoadRequest(NamedTuple):
+    """The arguments of `load_job` that an engine's loader needs, and a name for its errors."""
+
+    where: str
+    instrumented: bool
+    rewrite: Rewrite | None
+    hooks: Hooks
+    on_project: Callable[[TestSuite], None] | None
+
+
+Loader = Callable[[Loaded, LoadRequest], Loaded]
+"""A function of an engine that adds the check to a subject that is already loaded."""
+
+
 def load_job(
     spec: Spec,
     *,
@@ -79,6 +99,7 @@ def load_job(
     old_names.serve()
     forks.install()
     resource.steady = spec.steady
+    limits.configure(spec.memory_limit)
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = code_cache.folder()
     if store is not None and spec.package != PYTEST:  # a suite has its own, which pytest reads
@@ -92,22 +113,10 @@ def load_job(
         import_hook.install(subject.instrument, rewrite, hooks)
     name = spec.package.rpartition(".")[2]
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
-    inputs = inputs_of(check, subject)
-    where = f"check {spec.check} of {name}"
-    if isinstance(check, Tests):
-        loaded = Loaded(check, subject, inputs, _never, adapter, None)
-        loaded = _suite_of(loaded, instrumented, rewrite, hooks, on_project)
-    elif isinstance(check, OfBytes):
-        run = cast("Callable[[bytes, Any], object]", load(check.check, where))
-        _must_take_two(run, f"{where}: {check.check}")
-        run = awaiting.checking(run, f"{where}: {check.check}")
-        mutate = cast("Mutate", load(inputs.mutate)) if inputs.mutate else None
-        loaded = Loaded(check, subject, inputs, run, adapter, mutate)
-    else:
-        from fuzzfarm.harness.engines.choices.cases import case_of
-
-        case = case_of(check, adapter, where)
-        loaded = Loaded(check, subject, inputs, case.run, adapter, None, case)
+    inputs = check.inputs(subject)
+    loader: Loader = load(spec.loader or BYTES_LOADER)
+    request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
+    loaded = loader(Loaded(check, subject, inputs, _never, adapter, None), request)
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
         uncaught_errors.listen()  # again, since it may be a user's check that imports asyncio
     forks.remember_handlers()
@@ -134,43 +143,6 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     return adapter
 
 
-def _suite_of(
-    loaded: Loaded,
-    instrumented: bool,
-    rewrite: Rewrite | None,
-    hooks: Hooks,
-    on_project: Callable[[TestSuite], None] | None,
-) -> Loaded:
-    """The suite, collected; what it imports of its project is instrumented."""
-    from fuzzfarm.harness.engines.choices.suite_cases import OfSuite
-
-    suite: TestSuite = loaded.adapter
-
-    def ready() -> None:
-        ownership.current = ownership.Project(str(suite.root), suite.installed())
-        if on_project is not None:
-            on_project(suite)
-        if instrumented:
-            import_hook.install_project(suite.installed(), suite.is_own, rewrite, hooks)
-
-    suite.configure(ready)
-    suite.collect()
-    case = OfSuite(suite)
-    return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)
-
-
-def _must_take_two(run: Callable[..., object], where: str) -> None:
-    """FarmError when a check cannot be called as checks are."""
-    try:
-        signature = inspect.signature(run)
-    except (TypeError, ValueError):  # code in C may not say
-        return
-    try:
-        signature.bind(b"", None)
-    except TypeError as error:
-        raise FarmError(f"{where} takes {signature}, and is given (data, subject)") from error
-
-
 def _never(_data: bytes, _subject: Any) -> None:
-    """The stand-in for a suite's run before the suite was collected."""
-    raise RuntimeError("the suite was not collected")
+    """Stand in for the check until the engine's loader has loaded it."""
+    raise RuntimeError("the check was not loaded")

@@ -46,7 +46,6 @@ from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences, resource
-from fuzzfarm.targets.toolkit.kinds import Wire
 
 BROKE = 70
 LATE = "late"
@@ -77,8 +76,8 @@ class Warden:
         self._own = target.subject(spec.subject).instrument
         check = target.checks[spec.check]
         self._memory_mib = check.memory_mib
-        # Who talks with a server sleeps until it answers, and while it is started again.
-        waits = isinstance(check, Wire)
+        # A client sleeps until its server answers, and while the server is restarted.
+        waits = spec.waits_for_server
         self._asleep = int(check.timeout_s / LOOK_S) if waits else ASLEEP
         self._folder = pathlib.Path(spec.folder)
         self._memory = mmap.mmap(-1, CAPACITY)

@@ -20,7 +20,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TextIO
+from typing import Any, TextIO
 
 from fuzzfarm.harness.failures.failure import from_exception, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -30,13 +30,10 @@ from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Ref
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, import_time, limits, startup, uncaught_errors
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import input_sequences, remarks, resource
-
-if TYPE_CHECKING:
-    from fuzzfarm.harness.engines.choices.cases import Tells
 
 BROKE = 70
 PROGRAM = "program.txt"

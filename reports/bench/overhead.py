@@ -28,7 +28,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import open_target
-from fuzzfarm.targets.toolkit.kinds import Inputs, inputs_of
+from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
 
 ADDR_NO_RANDOMIZE = 0x0040000
@@ -126,7 +126,7 @@ def _mutator_us(case: Case) -> float | None:
 def _inputs(case: Case) -> tuple[Inputs, pathlib.Path]:
     """What inputs of the case look like, and the folder of its seeds, which need not exist."""
     found = open_target(case.package)
-    inputs = inputs_of(found.target.checks[case.check], found.target.subjects[case.subject])
+    inputs = found.target.checks[case.check].inputs(found.target.subjects[case.subject])
     return inputs, found.corpus / inputs.seeds
 
 

@@ -26,7 +26,6 @@ from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import engine_of
 
 GOALS: Final = {"known": 1.7, "new": 4.0}
 """The most that a run in a home takes, as a multiple of plain atheris."""
@@ -56,7 +55,7 @@ def chosen(selection: str) -> Selected:
     (item, *others) = select([selection], discover())
     if others:
         raise FarmError(f"{selection!r} selects {1 + len(others)} checks: name one")
-    if engine_of(item.check) != "atheris":
+    if item.check.engine != "atheris":
         raise FarmError(f"{item.name} is not a check of bytes, and plain atheris runs no other")
     if item.version is not None:
         raise FarmError(f"{item.name}: leave the version out, plain atheris runs what is installed")

@@ -21,7 +21,6 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 MINUTES: Final = 5.0
 """Budget of a hunt, unless the project says another."""
@@ -109,13 +108,13 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
     for item in select([text], registry, suites=True):
         of_targets.setdefault(item.found.name, []).append(item)
     for target, items in of_targets.items():
-        hunted = [item for item in items if not isinstance(item.check, Suite)]
+        hunted = [item for item in items if not item.check.needs_full_name]
         if hunted:
             mine = text.replace(pattern.target, target, 1)
             yield Job(_named(mine), (mine,), minutes, _needs(hunted))
         for item in items:
-            if isinstance(item.check, Suite):
-                told = tuple(item.check.thresholds.items())
+            if item.check.needs_full_name:
+                told = tuple(item.check.goals().items())
                 mine = item.name if pattern.subject else f"{target}:{item.check_name}"
                 yield Job(_named(mine), (mine,), None, _needs([item]), told)
 

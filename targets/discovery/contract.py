@@ -27,16 +27,14 @@ from fuzzfarm.targets.toolkit import (
     resource,
 )
 from fuzzfarm.targets.toolkit.kinds import (
+    Check,
     Fuzz,
     Inputs,
     Machine,
-    OfBytes,
     Property,
     Running,
     Suite,
-    Tests,
     Wire,
-    inputs_of,
 )
 from fuzzfarm.targets.toolkit.wire import BOOFUZZ, dialogs
 from fuzzfarm.targets.toolkit.wire.source import Source
@@ -116,30 +114,68 @@ def _of_checks(found: Found, made: dict[str, Any]) -> Iterator[str]:
             for subject, adapter in made.items()
             if all(map(requirements.is_met, check.requires.get(subject, ())))
         }
-        where = f"{found.name}:{name}"
-        if isinstance(check, Tests):
-            continue  # a user's tests: nothing of them is here
-        if not isinstance(check, OfBytes):
-            for subject in applicable(found, check):
-                if subject in adapted and not found.target.on_purpose:
-                    yield from _of_choices(found, check, f"{where}@{subject}", adapted[subject])
-            continue
-        try:
-            call = awaiting.checking(references.load(check.check, where), f"{where}: {check.check}")
-        except FarmError as refused:
-            yield str(refused)
-            continue
-        if isinstance(check, Suite):
-            continue  # its scenarios take minutes: who wants them names them
-        names = applicable(found, check)
-        kinds: dict[Inputs, list[str]] = {}
-        for subject in names:
-            kinds.setdefault(inputs_of(check, found.target.subjects[subject]), []).append(subject)
-        for inputs, subjects in kinds.items():
-            yield from _of_inputs(found, check, inputs, where)
-            for subject in subjects:
-                if subject in adapted and not found.target.on_purpose:
-                    yield from _of_runs(found, name, (subject, inputs), call, adapted[subject])
+        yield from _of_check(check, found, name, adapted)
+
+
+@functools.singledispatch
+def _of_check(check: Check, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    """Yield the problems of one check. Each kind that has a contract registers a function here."""
+    del check, found, name, adapted
+    return iter(())
+
+
+@_of_check.register
+def _(check: Property | Machine, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    for subject in applicable(found, check):
+        if subject in adapted and not found.target.on_purpose:
+            yield from _of_choices(found, check, f"{found.name}:{name}@{subject}", adapted[subject])
+
+
+@_of_check.register
+def _(check: Suite, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    del adapted  # its scenarios take minutes, so the check is only loaded
+    try:
+        _function(check, f"{found.name}:{name}")
+    except FarmError as error:
+        yield str(error)
+
+
+@_of_check.register
+def _(check: Fuzz, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    return _of_function(check, found, name, adapted, functools.partial(_of_inputs, found, check))
+
+
+@_of_check.register
+def _(check: Wire, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    return _of_function(check, found, name, adapted, functools.partial(_of_dialogs, found, check))
+
+
+def _function(check: Fuzz | Suite | Wire, where: str) -> Callable[..., object]:
+    return awaiting.checking(references.load(check.check, where), f"{where}: {check.check}")
+
+
+def _of_function(
+    check: Fuzz | Wire,
+    found: Found,
+    name: str,
+    adapted: dict[str, Any],
+    of_inputs: Callable[[Inputs, str], Iterator[str]],
+) -> Iterator[str]:
+    """Yield the problems of a check's inputs, and those of running its seeds on each subject."""
+    where = f"{found.name}:{name}"
+    try:
+        call = _function(check, where)
+    except FarmError as error:
+        yield str(error)
+        return
+    readers: dict[Inputs, list[str]] = {}
+    for subject in applicable(found, check):
+        readers.setdefault(check.inputs(found.target.subjects[subject]), []).append(subject)
+    for inputs, subjects in readers.items():
+        yield from of_inputs(inputs, where)
+        for subject in subjects:
+            if subject in adapted and not found.target.on_purpose:
+                yield from _of_runs(found, name, (subject, inputs), call, adapted[subject])
 
 
 def _of_choices(
@@ -203,11 +239,8 @@ def _unmeasured() -> Iterator[None]:
         resource.every = every
 
 
-def _of_inputs(found: Found, check: Fuzz | Wire, inputs: Inputs, where: str) -> Iterator[str]:
+def _of_inputs(found: Found, check: Fuzz, inputs: Inputs, where: str) -> Iterator[str]:
     """Seeds and dictionary can be read, and what makes and cuts inputs keeps to its promise."""
-    if isinstance(check, Wire):
-        yield from _of_dialogs(found, check, inputs, where)
-        return
     seeds = list(_seeds(found, inputs))
     if not seeds:
         yield f"{where}: no seeds in {found.corpus / inputs.seeds}: add at least one small input"

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit.kinds import Subject, Wire
-from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
+from fuzzfarm.targets.toolkit.kinds import Subject
 
 if TYPE_CHECKING:
     from packaging.requirements import Requirement
@@ -78,13 +77,14 @@ def read(requirement: str) -> Requirement:
 def has_engine(item: Selected) -> bool:
     """Whether what drives the check of a job is installed; it comes from the farm's environment,
     also where a version is pinned."""
-    return not isinstance(item.check, Wire) or is_met(BOOFUZZ)
+    return item.check.engine_requires is None or is_met(item.check.engine_requires[0])
 
 
 def complaint(item: Selected, pinned: bool = False) -> str | None:
     """One line saying what a job lacks and what to do; None: nothing."""
-    if not has_engine(item):
-        return f"check {item.check_name} of {item.found.name} needs {BOOFUZZ}: {EXTRA}"
+    if item.check.engine_requires and not has_engine(item):
+        requirement, command = item.check.engine_requires
+        return f"check {item.check_name} of {item.found.name} needs {requirement}: {command}"
     missing = check_requirements(item.subject, pinned=pinned or item.version is not None)
     if not missing:
         return None

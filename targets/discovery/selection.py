@@ -12,7 +12,7 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Check, Subject, Suite, for_check, spelled
+from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, spelled
 
 _LISTED = 8
 """Names that an error message lists when none is near."""
@@ -110,7 +110,7 @@ def _suites_of(pattern: Pattern, targets: list[Found]) -> str:
 def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
     """Whether a selection means a check: one that runs takes a suite only by its full name."""
     wanted = pattern.check
-    if isinstance(check, Suite) and not pattern.suites:
+    if check.needs_full_name and not pattern.suites:
         return wanted == name
     return wanted is None or fnmatch.fnmatchcase(name, wanted)
 

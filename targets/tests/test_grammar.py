@@ -6,7 +6,7 @@ from hypothesis import find
 
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject, inputs_of
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject
 
 
 def _sentence(draw: Draw) -> bytes:
@@ -30,9 +30,9 @@ def test_one_reference_names_mutator_strategy_and_pieces() -> None:
     """What a check names beside its grammar wins; a subject's own inputs win over the check's."""
     subject = Subject("mine:adapter", "mine")
     check = Fuzz("mine:check", "holds", grammar="mine:GRAMMAR", tokens="mine:pieces")
-    inputs = inputs_of(check, subject)
+    inputs = check.inputs(subject)
     assert (inputs.mutate, inputs.strategy) == ("mine:GRAMMAR.mutate", "mine:GRAMMAR.strategy")
     assert inputs.tokens == "mine:pieces"
     other = Subject("mine:adapter", "mine", inputs=Inputs("other", grammar="mine:OTHER"))
-    assert inputs_of(check, other).tokens == "mine:OTHER.tokens"
-    assert inputs_of(Fuzz("mine:check", "holds"), subject).mutate is None
+    assert check.inputs(other).tokens == "mine:OTHER.tokens"
+    assert Fuzz("mine:check", "holds").inputs(subject).mutate is None

@@ -10,9 +10,10 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final
+from typing import TYPE_CHECKING, ClassVar, Final
 
 from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
 Reference = str
 """`"package.module:object"`, imported only where the object is needed."""
@@ -107,8 +108,18 @@ CHOICES_BYTES: Final = 1 << 16
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
-    """What every check says of how it runs, whatever its kind."""
+class Check:
+    """The base class of all kinds of checks, with the settings that they share.
+
+    Code outside the engines never tests which kind it has. It asks the check, or its engine.
+    """
+
+    engine: ClassVar[str]
+    """The name of the engine that runs checks of this kind, or a reference to an `Engine`."""
+    engine_requires: ClassVar[tuple[str, str] | None] = None
+    """A requirement that the engine adds to the farm's own, and the command that installs it."""
+    needs_full_name: ClassVar[bool] = False
+    """Whether a run includes the check only when its name is written out."""
 
     subjects: tuple[str, ...] | None = None
     """Names of the subjects that it applies to; None: all of the target."""
@@ -131,16 +142,37 @@ class Terms:
     permissions: Permissions | None = None
     """What the sandbox has to allow for this check; None: what its target declares."""
 
+    if TYPE_CHECKING:  # a field here would come before the positional fields of each kind
+
+        @property
+        def summary(self) -> str:
+            """One line that states what must hold."""
+
     def __post_init__(self) -> None:
         """ValueError for a number that no run could keep to."""
         for name in ("max_size_bytes", "timeout_s", "memory_mib", "weight"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name} is {getattr(self, name)}: it must be above 0")
 
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the description of this check's inputs for a subject."""
+        del subject
+        return Inputs("", seeds=self.seeds, dictionary=None)
+
+    def reproduction_attempts(self, usual: int) -> int:
+        """Return how often a failure is replayed before it counts as flaky."""
+        return usual
+
+    def goals(self) -> Mapping[str, str]:
+        """Return what each scenario has to reach, in words. Most kinds have no scenarios."""
+        return {}
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Fuzz(Terms):
+class Fuzz(Check):
     """A check of one input: `check(data: bytes, subject)` raises when the promise is broken."""
+
+    engine = "atheris"
 
     check: Reference
     summary: str
@@ -159,14 +191,24 @@ class Fuzz(Terms):
     """Whether libFuzzer changes bytes in an eighth of a grammar's inputs instead of half: for a
     slow check whose bugs lie behind the parser."""
 
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the subject's own description of the inputs, or else that of the check."""
+        own = Inputs(
+            "", self.mutate, self.strategy, self.tokens, self.seeds, self.dictionary, self.grammar
+        )
+        return (subject.inputs or own).parts()
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Suite(Terms):
+class Suite(Check):
     """A check that runs each of its scenarios once, at a size: for what needs real load and time.
 
     It runs only when its name is written out. Its inputs are a scenario and the scale, such as
     `storm 0.1`.
     """
+
+    engine = "scenarios"
+    needs_full_name = True
 
     check: Reference
     """`check(data: bytes, subject) -> str` raises when the promise is broken, and returns figures
@@ -184,13 +226,25 @@ class Suite(Terms):
     timeout_s: float = dataclasses.field(default=600.0, kw_only=True)
     memory_mib: int = dataclasses.field(default=4096, kw_only=True)
 
+    def reproduction_attempts(self, usual: int) -> int:
+        """Return `retries`, because a scenario may take minutes."""
+        del usual
+        return self.retries
+
+    def goals(self) -> Mapping[str, str]:
+        """Return `thresholds`."""
+        return self.thresholds
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Wire(Terms):
+class Wire(Check):
     """A check of dialogs with a server, which boofuzz makes of a graph of requests.
 
     Its inputs are messages as JSON lines: `fuzzfarm.targets.toolkit.wire.dialogs`.
     """
+
+    engine = "wire"
+    engine_requires = (BOOFUZZ, EXTRA)
 
     graph: Reference
     """`graph(session)` connects requests of boofuzz to a session, as its users do anyway. Only the
@@ -204,7 +258,20 @@ class Wire(Terms):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Property(Terms):
+class _HypothesisCheck(Check):
+    """A kind whose inputs are Hypothesis test cases, stored as choices."""
+
+    engine = "choices"
+    _pieces: ClassVar[Reference] = "fuzzfarm.targets.toolkit.hypothesis_tests:pieces"
+
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return a description of inputs whose pieces are single choices."""
+        del subject
+        return Inputs("", tokens=self._pieces, seeds=self.seeds, dictionary=None)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Property(_HypothesisCheck):
     """A check of values: `check(value, subject)` holds for all that a Hypothesis strategy makes.
 
     Its inputs are choices, as Hypothesis stores them in its database.
@@ -217,7 +284,7 @@ class Property(Terms):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Machine(Terms):
+class Machine(_HypothesisCheck):
     """A check of sequences of steps: a Hypothesis `RuleBasedStateMachine` over a subject.
 
     Its inputs are choices, as those of a `Property`.
@@ -232,11 +299,14 @@ class Machine(Terms):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Tests(Terms):
+class Tests(_HypothesisCheck):
     """Every Hypothesis test of a suite that pytest collects; the subject is a `TestSuite`.
 
     Its inputs are choices, behind the name of the test that draws them.
     """
+
+    engine = "pytest"
+    _pieces = "fuzzfarm.targets.pytest.stored:pieces"
 
     summary: str
     memory_mib: int = dataclasses.field(default=4096, kw_only=True)
@@ -260,56 +330,10 @@ def spelled(text: str) -> Spelled:
     return Spelled(name, fault)
 
 
-OfBytes = Fuzz | Suite | Wire
-"""Kinds whose inputs are bytes as the check gets them, and run by a call of `check`."""
-OfChoices = Property | Machine | Tests
-"""Kinds whose inputs are test cases of Hypothesis, stored as choices."""
-Check = OfBytes | OfChoices
-"""The closed set of kinds; every kind has one engine in `harness/children/`."""
-
-
-def engine_of(check: Check) -> str:
-    """Name of the engine that runs it: a module of `fuzzfarm.harness.children`."""
-    match check:
-        case Fuzz():
-            return "atheris"
-        case Suite():
-            return "scenes"
-        case Wire():
-            return "wire"
-        case Tests():
-            return "choices.suite"
-        case Property() | Machine():
-            return "choices"
-
-
 def for_check(subject: Subject, name: str, check: Check) -> Subject:
     """The subject of this name, with what it requires for a check among its requirements."""
     more = check.requires.get(name)
     return dataclasses.replace(subject, requires=(*subject.requires, *more)) if more else subject
-
-
-def inputs_of(check: Check, subject: Subject) -> Inputs:
-    """What inputs look like for this pair: as the subject says, or else the check."""
-    if not isinstance(check, OfBytes):
-        of_what = (
-            "fuzzfarm.targets.pytest.stored"
-            if isinstance(check, Tests)
-            else "fuzzfarm.targets.toolkit.hypothesis_tests"
-        )
-        return Inputs("", tokens=f"{of_what}:pieces", seeds=check.seeds, dictionary=None)
-    if isinstance(check, Suite | Wire):
-        return Inputs("", seeds=check.seeds, dictionary=None)
-    inputs = subject.inputs or Inputs(
-        "",
-        check.mutate,
-        check.strategy,
-        check.tokens,
-        check.seeds,
-        check.dictionary,
-        check.grammar,
-    )
-    return inputs.parts()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

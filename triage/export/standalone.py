@@ -15,8 +15,10 @@ import shlex
 import sys
 import textwrap
 from collections.abc import Iterable, Iterator, Mapping
+from typing import cast
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
@@ -26,7 +28,7 @@ from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Suite, Wire
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
@@ -146,13 +148,12 @@ def _case(crash: Crash, registry: Registry) -> _Case:
             f"{crash.id} cannot become a test: target {found.name} has no longer what "
             f"{crash.example.selection} names"
         )
-    if not isinstance(check, Fuzz | Wire):
-        what = "a scenario of a suite" if isinstance(check, Suite) else "a test case of Hypothesis"
+    if what := engine_of(check).not_exportable:
         raise FarmError(
             f"{crash.id} is {what}, not a file of bytes: there is no export of "
             f"it; show it by 'fuzz replay {crash.id}'"
         )
-    return _Case(crash, pattern, found, check, subject)
+    return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
 
 
 def _roots(case: _Case) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.protocol.outlines import Outline
 
 
@@ -47,5 +48,5 @@ class Clean:
     def _replayer(self, place: int) -> Replayer:
         while len(self._replayers) <= place:
             folder = self._folder / f"replayer-{len(self._replayers)}"
-            self._replayers.append(Replayer(self._job, folder))
+            self._replayers.append(replayer_for(self._job, folder))
         return self._replayers[place]

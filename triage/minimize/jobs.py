@@ -15,19 +15,20 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
+from fuzzfarm.harness.engines.interface import InputFormat
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries, input_sequences
-from fuzzfarm.targets.toolkit.kinds import Check, OfBytes, Tests, Wire
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.pool import Pool, Way
 from fuzzfarm.triage.minimize.problem import Hints, Pass
 from fuzzfarm.triage.minimize.reducer import passes
+from fuzzfarm.triage.minimize.replay_pool import ReplayPool
 from fuzzfarm.triage.minimize.search import Search, TimeIsUp, shortlex
 
 if TYPE_CHECKING:
@@ -151,9 +152,7 @@ class _Work:
         self._tell = tell
         self._check, self._own = job.selected.check, job.selected.subject.instrument
         folder.mkdir(parents=True, exist_ok=True)
-        self._pool = Pool(
-            job.environment.python, job.spec(folder / "pool"), options.parallel, self._clock
-        )
+        self._pool = _pool(job, folder / "pool", options)
         stack.callback(self._pool.close)
         self._clean = Clean(job, folder / "clean")
         stack.callback(self._clean.close)
@@ -200,7 +199,7 @@ class _Work:
 
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes that suit the inputs; their order, where that is one of its own."""
-        cases = _cases(self._check, inputs[-1], outline)
+        cases = _cases(self._job.usual_engine.inputs, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
         order = None if cases is None else cases.order
         if len(inputs) == 1:
@@ -335,18 +334,26 @@ def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:
     yield Way(dataclasses.replace(want, limit_s=timeout_s), apart=True)
 
 
-def _cases(check: Check, data: bytes, outline: Outlines | None) -> Cases | Dialogs | None:
-    """The form of a check's inputs, if they are dialogs, or test cases of Hypothesis."""
-    if isinstance(check, Wire):
+def _pool(job: Job, folder: pathlib.Path, options: Options) -> Pool | ReplayPool:
+    """Return the processes that try candidates: the engine's own if it has such a program."""
+    minimize = job.usual_engine.minimize
+    if minimize is None:
+        return ReplayPool(job, folder, options.parallel, options.clock)
+    return Pool(lambda: minimize(job.setting), job.spec(folder), options.parallel, options.clock)
+
+
+def _cases(inputs: InputFormat, data: bytes, outline: Outlines | None) -> Cases | Dialogs | None:
+    """Return the passes for a structured input format; None for plain bytes."""
+    if inputs.name == "messages":
         from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 
         return Dialogs()
-    if isinstance(check, OfBytes):
+    if not inputs.is_choices:
         return None
     from fuzzfarm.triage.minimize.formats.cases import Cases
 
     name, end, _ = data.partition(b"\0")
-    return Cases(name + end if isinstance(check, Tests) else b"", outline)
+    return Cases(name + end if inputs.test_name else b"", outline)
 
 
 def _hints(job: Job) -> Hints:

@@ -17,6 +17,7 @@ import struct
 import time
 from collections.abc import Callable, Iterator
 
+from fuzzfarm.harness.engines.interface import Program
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.batches import (
@@ -128,14 +129,14 @@ class _Row:
 class _Child:
     """One child process and the batch that it is at."""
 
-    def __init__(self, python: pathlib.Path, spec: Spec) -> None:
+    def __init__(self, program: Program, spec: Spec) -> None:
         folder = pathlib.Path(spec.folder)
         folder.mkdir(parents=True, exist_ok=True)
         path = folder / CANCELLED
         path.write_bytes(bytes(8))
         with path.open("r+b") as file:
             self._map = mmap.mmap(file.fileno(), 8)
-        self.worker = Worker("minimize", python, spec, requests=True)
+        self.worker = Worker(program, spec, requests=True)
         self.ready = False
         self.batch: _Batch | None = None
         self._way: Way | None = None
@@ -171,12 +172,12 @@ class Pool:
 
     def __init__(
         self,
-        python: pathlib.Path,
+        make_program: Callable[[], Program],
         spec: Spec,
         parallel: int,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._python, self._spec = python, spec
+        self._make_program, self._spec = make_program, spec
         self._parallel = parallel
         self._clock = clock
         self._children: list[_Child] = []
@@ -197,7 +198,7 @@ class Pool:
         spec = dataclasses.replace(
             self._spec, folder=f"{self._spec.folder}/{len(self._children)}-{self._deaths}"
         )
-        self._children.append(_Child(self._python, spec))
+        self._children.append(_Child(self._make_program(), spec))
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
         """Index of the first wanted case; None: there is none."""

@@ -11,9 +11,11 @@ from collections.abc import Iterator
 
 import pytest
 
+from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.protocol.batches import Want
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
+from fuzzfarm.harness.workers import minimize
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.pool import MAX_DEATHS, Pool, Way
 from fuzzfarm.triage.minimize.search import TimeIsUp
@@ -45,7 +47,9 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def pool_of(folder: pathlib.Path, project: pathlib.Path, name: str, parallel: int) -> Pool:
     """Children for one example."""
     spec = Spec(name, f"examples.{name}", "read", "own", str(folder), sys_path=(str(project),))
-    return Pool(pathlib.Path(sys.executable), spec, parallel)
+    return Pool(
+        lambda: PythonProgram(minimize.__name__, pathlib.Path(sys.executable)), spec, parallel
+    )
 
 
 @pytest.fixture

@@ -70,7 +70,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
         known = Claims(local_corpus.claims(store, key)).path(reader_of(job)).exists()
         if key not in large or not (selections or known):
             continue
-        if job.engine != "atheris":
+        if job.engine.measure is None:
             click.echo(f"left out: {job.name}: only checks of bytes can be measured", err=True)
             continue
         found.setdefault(key, []).append(job)

@@ -1,1 +1,1 @@
-"""The atheris engine."""
+"""The atheris engine: coverage-guided fuzzing of `Fuzz` checks with libFuzzer."""

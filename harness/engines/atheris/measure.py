@@ -20,16 +20,13 @@ from typing import Final, cast
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.worker import Engine
 from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.corpus_index import REACHED
 from fuzzfarm.harness.protocol.messages import Broke
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.corpus_backlog import Backlog, Item
 from fuzzfarm.harness.workers.lifecycle import BROKE
 from fuzzfarm.targets.toolkit import resource
-
-REACHED: Final = "reached.json"
-"""File in the folder of the job with two numbers of features: of the needed inputs, and of all."""
-
 
 COLLECT: Final = 50
 """Inputs between two collections of garbage."""

@@ -18,6 +18,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
+from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import mixed
 from fuzzfarm.harness.instrumentation import branch_counts, code_words, missing_coverage
 from fuzzfarm.harness.instrumentation.comparisons import STRETCH, Compares
@@ -44,8 +45,6 @@ REPORT_S = 0.5
 PATIENCE = 100
 """How slowly libFuzzer lets inputs grow (its default). A grammar knows itself what to make: a limit
 of a few bytes would keep it from anything deep or long for minutes."""
-NEVER = 1_000_000
-"""libFuzzer's -timeout=0 does not switch its time-out off; this many seconds do."""
 
 
 class Engine:
@@ -340,7 +339,6 @@ class Engine:
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
         by_clock = not (spec.plain_mutations or spec.steady)
-        ours = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "usr1", "usr2")
         arguments = [
             "fuzzfarm",
             f"-seed={spec.seed % 0xFFFFFFFF or 1}",
@@ -355,7 +353,7 @@ class Engine:
             f"-entropic_scale_per_exec_time={int(by_clock)}",
             f"-len_control={PATIENCE if self._grammar is None else 0}",
             f"-artifact_prefix={spec.folder}/",
-            *(f"-handle_{name}=0" for name in ours),
+            *NO_HANDLERS,
         ]
         arguments.append(f"-dict={self._dictionary()}")
         if self._intake is not None:
@@ -372,7 +370,7 @@ def _entries(path: str) -> str:
     return code_words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
 
 
-DRIVE = lifecycle.Drive(Engine)
+DRIVE = lifecycle.Drive(Engine, probe=run_with_hooks)
 
 
 def main(arguments: list[str]) -> int:

@@ -11,7 +11,7 @@ import contextlib
 import inspect
 import sys
 from collections.abc import Callable, Sequence
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 import hypothesis.core
 from hypothesis.database import choices_from_bytes, choices_to_bytes
@@ -118,16 +118,6 @@ class Case:
             self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
             return Status.INVALID
         return Status.VALID
-
-
-class Tells(Protocol):
-    """What runs stored test cases, as `Case` does."""
-
-    def run(self, stored: bytes, subject: object, /) -> None:
-        """Run one; what the test raises escapes."""
-
-    def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
-        """Run one, and say line by line what runs."""
 
 
 def skips() -> tuple[type[BaseException], ...]:

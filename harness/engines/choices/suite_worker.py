@@ -25,11 +25,11 @@ from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.search import Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suite_entry import Tested
-from fuzzfarm.harness.engines.choices.worker import REPORT_S
+from fuzzfarm.harness.engines.choices.worker import REPORT_S, run_with_hooks
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Over, Progress
+from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Broke, Coverage, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
@@ -139,7 +139,7 @@ class SuiteEngine:
             self._sort(item)
         for test in self._tests:
             self._tell(test)
-        self._say("INITED")
+        self._report_coverage(INITIAL)
         last, chosen = None, self._next(None)
         while chosen is not None and not self._around.stopping and not self._enough():
             after = self._next(chosen)
@@ -210,7 +210,7 @@ class SuiteEngine:
         test.account = charge(test.account, ran_s, test.features - features, pull)
         self._take(test, ended, explored)
         self._tell(test)
-        self._say("NEW")
+        self._report_coverage(SEARCH)
 
     def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
         """What happened outside of test cases; a test that runs none has no more turns."""
@@ -274,13 +274,10 @@ class SuiteEngine:
     def _tell(self, test: Tested) -> None:
         self._channel.say(test.message())
 
-    def _say(self, what: str) -> None:
+    def _report_coverage(self, origin: str) -> None:
         pools = [it.explorer.pool for test in self._tests for it in test.searches.values()]
-        line = (
-            f"#{self._around.executions}\t{what} cov: {sum(pool.branches for pool in pools)} "
-            f"ft: {sum(pool.features for pool in pools)} corp: {sum(map(len, pools))}\n"
-        )
-        os.write(self._spec.stats_fd, line.encode())
+        edges, features = sum(it.branches for it in pools), sum(it.features for it in pools)
+        self._channel.say(Coverage(edges, features, origin))
 
 
 def _share(job: str, count: int) -> int:
@@ -316,7 +313,7 @@ def _deaths(folder: pathlib.Path) -> dict[str, int]:
     return found
 
 
-DRIVE = lifecycle.Drive(SuiteEngine, string_hooks.rewritten)
+DRIVE = lifecycle.Drive(SuiteEngine, string_hooks.rewritten, run_with_hooks)
 
 
 def main(arguments: list[str]) -> int:

@@ -12,6 +12,7 @@ import random
 import signal
 import sys
 import time
+from collections.abc import Callable
 from typing import Final
 
 from hypothesis.database import choices_from_bytes
@@ -25,7 +26,7 @@ from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.instrumentation import missing_coverage
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Coverage, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.corpus_backlog import Item
@@ -114,12 +115,12 @@ class Engine:
             self._replay(data)
         for item in shelf.first():
             self._take(item)
-        self._say("INITED")
+        self._report_coverage(INITIAL)
         while spec.executions < 0 or search.explorer.executions < spec.executions:
             kept = search.step()
             if kept is not None:
                 shelf.store(kept)
-                self._say("NEW")
+                self._report_coverage(SEARCH)
             search.shrink(self._used_s(), self._used_s)
             for item in shelf.portion():
                 self._take(item)
@@ -143,17 +144,18 @@ class Engine:
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
         return None if choices is None else self._search.replay(choices)
 
-    def _say(self, what: str) -> None:
-        explorer = self._search.explorer
-        pool = explorer.pool
-        line = (
-            f"#{explorer.executions}\t{what} cov: {pool.branches} ft: {pool.features} "
-            f"corp: {len(pool)}\n"
-        )
-        os.write(self._spec.stats_fd, line.encode())
+    def _report_coverage(self, origin: str) -> None:
+        pool = self._search.explorer.pool
+        self._channel.say(Coverage(pool.branches, pool.features, origin))
 
 
-DRIVE = lifecycle.Drive(Engine, string_hooks.rewritten)
+def run_with_hooks(_spec: Spec, execute: Callable[[], object]) -> None:
+    """Call `execute` with the comparison hooks of this engine installed."""
+    Feedback().install()
+    execute()
+
+
+DRIVE = lifecycle.Drive(Engine, string_hooks.rewritten, run_with_hooks)
 
 
 def main(arguments: list[str]) -> int:

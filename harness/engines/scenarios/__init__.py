@@ -1,1 +1,1 @@
-"""The scenarios engine."""
+"""The scenarios engine: runs each scenario of a `Suite` check once."""

@@ -1,1 +1,1 @@
-"""The wire engine."""
+"""The wire engine: sends message sequences from boofuzz to a server, for `Wire` checks."""

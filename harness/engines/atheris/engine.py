@@ -1,0 +1,25 @@
+"""The record of the atheris engine."""
+
+from __future__ import annotations
+
+from fuzzfarm.harness.engines import libfuzzer_output
+from fuzzfarm.harness.engines.interface import Engine, Forking
+from fuzzfarm.harness.engines.python_program import (
+    MINIMIZE,
+    REPLAY,
+    python_program,
+    subject_digest,
+)
+
+WORKER = "fuzzfarm.harness.engines.atheris.worker"
+
+ENGINE = Engine(
+    name="atheris",
+    fuzz=python_program(WORKER, libfuzzer_output.parse),
+    replay=REPLAY,
+    minimize=MINIMIZE,
+    measure=python_program("fuzzfarm.harness.engines.atheris.measure"),
+    digest=subject_digest,
+    forking=Forking(WORKER),
+    not_exportable="",
+)

@@ -1,0 +1,28 @@
+"""Runs code inside libFuzzer without its signal handlers and time limit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.instrumentation import sys_monitoring
+from fuzzfarm.harness.protocol.spec import Spec
+
+NEVER: Final = 1_000_000
+"""A time limit that is never reached: libFuzzer's `-timeout=0` does not switch the limit off."""
+_SIGNALS: Final = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "usr1", "usr2")
+NO_HANDLERS: Final = tuple(f"-handle_{name}=0" for name in _SIGNALS)
+"""The options that leave these signals to the worker."""
+
+
+def run_with_hooks(spec: Spec, execute: Callable[[], object]) -> None:
+    """Call `execute`, which must end the process, with libFuzzer's comparison hook active."""
+    if sys_monitoring.has_atheris():
+        import atheris
+
+        # Comparisons go through libFuzzer's hook only while it is fuzzing.
+        options = (f"-timeout={NEVER}", "-rss_limit_mb=0", f"-artifact_prefix={spec.folder}/")
+        library: Any = atheris
+        library.Setup(["fuzzfarm", *options, *NO_HANDLERS], lambda _data: execute())
+        library.Fuzz()
+    execute()

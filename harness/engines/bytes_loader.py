@@ -1,0 +1,37 @@
+"""Loads a check that is a function `check(data, subject)`, with its mutator."""
+
+from __future__ import annotations
+
+import dataclasses
+import inspect
+from collections.abc import Callable
+from typing import cast
+
+from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import awaiting
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Suite, Wire
+from fuzzfarm.targets.toolkit.references import load
+
+
+def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
+    """Add the check's function and mutator. Raise FarmError if one cannot be loaded."""
+    reference = cast("Fuzz | Suite | Wire", loaded.check).check
+    where = f"{request.where}: {reference}"
+    run = load(reference, request.where)
+    _must_take_two(run, where)
+    run = awaiting.checking(run, where)
+    mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
+    return dataclasses.replace(loaded, run=run, mutate=mutate)
+
+
+def _must_take_two(run: Callable[..., object], where: str) -> None:
+    """Raise FarmError unless the function can be called with an input and a subject."""
+    try:
+        signature = inspect.signature(run)
+    except (TypeError, ValueError):  # a function in C may have no signature
+        return
+    try:
+        signature.bind(b"", None)
+    except TypeError as error:
+        raise FarmError(f"{where} takes {signature}, and is given (data, subject)") from error

@@ -1,0 +1,138 @@
+"""The interface between the farm and a fuzzing engine; see docs/engines.md.
+
+An engine is one `Engine` record. Runs, replay, the minimizer and corpus pruning ask this record,
+and never test which kind of check they have.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+
+if TYPE_CHECKING:
+    import pathlib
+    import signal
+
+    from fuzzfarm.harness.failures.failure import Failure
+    from fuzzfarm.harness.protocol.messages import Message
+    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.targets.discovery.selection import Selected
+
+
+class Command(NamedTuple):
+    """The command line and the environment variables of a child process."""
+
+    arguments: list[str]
+    variables: Mapping[str, str]
+
+
+class Program(Protocol):
+    """One child process of an engine: how to start it, and how to understand what it does.
+
+    The engine makes a new one for each process, so it may keep the state of a parser.
+    """
+
+    @property
+    def wake_signal(self) -> signal.Signals | None:
+        """The signal with which a sleeping execution reports a hang and goes on; None: none."""
+
+    @property
+    def abort_signal(self) -> signal.Signals | None:
+        """The signal that ends a silent process with its stack; None: silence is normal."""
+
+    def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        """Return the command that starts the process. `spec_file` holds `spec` as JSON."""
+
+    def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
+        """Return the messages that one line of the fuzzer's own output stands for."""
+
+    def failure(self, spec: Spec, code: int) -> Failure | None:
+        """Return the failure of a process that ended; None if it only asks to be restarted."""
+
+    def last_input(self, spec: Spec) -> bytes | None:
+        """Return the input that was running when the process ended; None if there was none."""
+
+    def executions(self, spec: Spec) -> int:
+        """Return how many executions have begun, even if no message has reported them yet."""
+
+
+class Setting(NamedTuple):
+    """The check and subject that a program is for, and the interpreter of their job."""
+
+    selected: Selected
+    python: pathlib.Path
+
+
+MakeProgram = Callable[[Setting], Program]
+
+
+class InputFormat(NamedTuple):
+    """The format of an engine's stored inputs."""
+
+    name: Literal["bytes", "messages", "choices"] = "bytes"
+    """Selects the minimizer's passes. Choices are displayed as the test case that they draw."""
+    test_name: Callable[[bytes], str | None] | None = None
+    """Returns the test that an input belongs to, if inputs begin with that name and a NUL."""
+
+    @property
+    def is_choices(self) -> bool:
+        """Whether inputs are Hypothesis test cases, and mean nothing to a person as bytes."""
+        return self.name == "choices"
+
+
+class Capabilities(NamedTuple):
+    """The facts about an engine that scheduling, limits and triage depend on."""
+
+    can_pause: bool = True
+    """Whether a worker may be stopped with SIGSTOP while another job has its time slice."""
+    runs_in_parallel: bool = True
+    """Whether several workers on one check find more than one worker does."""
+    is_finite: bool = False
+    """Whether it runs a fixed list of long scenarios and then ends, instead of searching."""
+    tests_project: bool = False
+    """Whether all of the user's project is under test. The subject's argument then names tests."""
+    memory_limit: Literal["address-space", "resident"] = "address-space"
+    """A worker limits its own address space. Where that cannot work, as with AddressSanitizer,
+    the supervisor watches its resident memory instead."""
+    execution_cost: int = 1
+    """The number of executions of the gate's budget that one execution uses."""
+    stop_s: float = 0.5
+    """Wall seconds between asking a worker to stop and killing it."""
+
+
+class Forking(NamedTuple):
+    """The settings of an engine whose Python workers are forked after loading the subject."""
+
+    module: str
+    """The module with the engine's `DRIVE`; see `workers.lifecycle`."""
+    loader: str = ""
+    """A reference to the function that loads the check; empty: it is a function of bytes."""
+    waits_for_server: bool = False
+    """Whether an execution may sleep for its whole time limit without being a hang."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Engine:
+    """Everything that the farm needs to know about one fuzzing engine."""
+
+    name: str
+    fuzz: MakeProgram
+    """The worker, which fuzzes until it is stopped or has done `Spec.executions`."""
+    replay: MakeProgram
+    """The process that runs the file in `Spec.inputs` and exits with 0 if the input passes. With
+    `forking`, it is a server instead, which forks a clean process for each request."""
+    digest: Callable[[Selected], str]
+    """Returns a digest of the code under test, so that changed code counts as a new version."""
+    inputs: InputFormat = dataclasses.field(default_factory=InputFormat)
+    capabilities: Capabilities = dataclasses.field(default_factory=Capabilities)
+    forking: Forking | None = None
+    """None: each worker and each replay is a new process."""
+    minimize: MakeProgram | None = None
+    """The process that tries batches of candidates; None: each candidate is replayed."""
+    measure: MakeProgram | None = None
+    """The process that measures which inputs of a corpus add coverage; None: it is not pruned."""
+    rejects: Callable[[Selected], str] | None = None
+    """Returns why it cannot fuzz a check of another engine, or "" if it can; None: it never can."""
+    not_exportable: str = "an input of another program"
+    """Describes an input that cannot become a stand-alone Python test; empty if it can."""

@@ -1,0 +1,90 @@
+"""The programs of engines whose workers are Python modules that use the farm's protocol."""
+
+from __future__ import annotations
+
+import pathlib
+import signal
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
+
+from fuzzfarm.harness.early_start import CODE, variables
+from fuzzfarm.harness.engines.interface import Command, MakeProgram
+from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.protocol import last_input
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.failures.failure import Failure
+    from fuzzfarm.harness.protocol.messages import Message
+    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.targets.discovery.selection import Selected
+
+    Parser = Callable[[bytes], Iterable[Message]]
+
+
+class PythonProgram:
+    """A module whose `main` takes a spec file. `parser` reads a fuzzer that it embeds."""
+
+    wake_signal = signal.SIGUSR1
+    abort_signal = signal.SIGABRT
+
+    def __init__(self, module: str, python: pathlib.Path, parser: Parser | None = None) -> None:
+        self._module = module
+        self._python = str(python)
+        self._parser = parser
+
+    def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        """Return the command that runs the module in the job's interpreter."""
+        del spec
+        arguments = [self._python, "-P", "-c", CODE, self._module, str(spec_file)]
+        return Command(arguments, variables(self._python))
+
+    def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
+        """Return the messages for a line of the embedded fuzzer."""
+        del spec
+        return self._parser(line) if self._parser else ()
+
+    def failure(self, spec: Spec, code: int) -> Failure | None:
+        """Return the failure with the stack that faulthandler wrote."""
+        # Few workers die, and importing this module would delay the start of every run.
+        from fuzzfarm.harness.failures.failure import from_death
+
+        if code == last_input.REPLACED and self.last_input(spec) is None:
+            return None
+        try:
+            stack = pathlib.Path(spec.folder, "fault.txt").read_text("utf-8", errors="replace")
+        except FileNotFoundError:
+            stack = ""
+        return from_death(cause_of(code), stack, spec.sys_path)
+
+    def last_input(self, spec: Spec) -> bytes | None:
+        """Return the input that the worker recorded before its last execution."""
+        return last_input.read(pathlib.Path(spec.folder))
+
+    def executions(self, spec: Spec) -> int:
+        """Return the count that the worker recorded before its last execution."""
+        return last_input.executions(pathlib.Path(spec.folder))
+
+
+def python_program(module: str, parser: Parser | None = None) -> MakeProgram:
+    """Return a function that makes programs of this module."""
+    return lambda setting: PythonProgram(module, setting.python, parser)
+
+
+REPLAY = python_program("fuzzfarm.harness.workers.replay")
+MINIMIZE = python_program("fuzzfarm.harness.workers.minimize")
+
+
+def subject_digest(selected: Selected) -> str:
+    """Return a digest of the subject's modules; empty if they came from a package index."""
+    from fuzzfarm.harness.engines import source_digest  # it reads metadata, which is slow to import
+
+    subject = selected.subject
+    modules = subject.instrument or (subject.adapter.partition(":")[0],)
+    return source_digest.digest(subject.package, modules, tuple(selected.found.sys_path))
+
+
+def project_digest(_selected: Selected) -> str:
+    """Return a digest of all code below the working directory."""
+    from fuzzfarm.harness.engines import source_digest
+
+    return source_digest.of_project(pathlib.Path.cwd())

@@ -1,0 +1,54 @@
+"""The table of engines. Each is imported only when a job needs it."""
+
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, Final
+
+from fuzzfarm.harness.engines.interface import Engine
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.references import load
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.selection import Selected
+    from fuzzfarm.targets.toolkit.kinds import Check
+
+ENGINES: Final = {
+    "atheris": "fuzzfarm.harness.engines.atheris.engine:ENGINE",
+    "choices": "fuzzfarm.harness.engines.choices.engine:ENGINE",
+    "pytest": "fuzzfarm.harness.engines.choices.engine:PYTEST",
+    "scenarios": "fuzzfarm.harness.engines.scenarios.engine:ENGINE",
+    "wire": "fuzzfarm.harness.engines.wire.engine:ENGINE",
+}
+
+
+@functools.cache
+def engine_named(name: str) -> Engine:
+    """Return the engine with this name, or the one that a `module:object` reference names."""
+    if name not in ENGINES and ":" not in name:
+        raise FarmError(f"there is no engine {name!r}: use one of {', '.join(ENGINES)}")
+    engine = load(ENGINES.get(name, name), f"engine {name}")
+    if not isinstance(engine, Engine):
+        raise FarmError(f"engine {name} is a {type(engine).__name__}: make it an Engine")
+    return engine
+
+
+def engine_of(check: Check) -> Engine:
+    """Return the usual engine of a check, which also replays and minimizes its inputs."""
+    return engine_named(check.engine)
+
+
+def require_usable(name: str, selected: Selected) -> None:
+    """Raise FarmError unless the engine with this name can fuzz the selected check."""
+    asked, usual = engine_named(name), engine_of(selected.check)
+    if asked is usual:
+        return
+    if usual.inputs.is_choices:
+        reason = "it has no bytes"
+    else:
+        reason = asked.rejects(selected) if asked.rejects else "it is another kind of check"
+    if reason:
+        raise FarmError(
+            f"--engine {name} cannot drive {selected.name}: {reason}; "
+            f"leave --engine out for {usual.name}"
+        )

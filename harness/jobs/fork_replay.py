@@ -1,0 +1,262 @@
+"""Replays inputs in forks of a Python process that has imported the subject once."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import math
+import os
+import pathlib
+import shutil
+import signal
+import time
+
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death, from_record
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
+from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, resident_bytes, starved_s, used_s
+from fuzzfarm.harness.protocol import messages, outlines
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
+from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
+from fuzzfarm.harness.workers.import_time import SILENCE_S
+from fuzzfarm.harness.workers.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
+from fuzzfarm.harness.workers.watchdog import SWALLOWED
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.toolkit import input_sequences
+
+_NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
+
+MAX_PROGRAM = 20_000
+"""Characters of a test case that are shown."""
+
+
+class ForkReplayer(Replayer):
+    """A child that imported one job's subject and forks a clean process for every input.
+
+    One input at a time: `run`, or `submit` and then `poll` until it answers. Its files are in
+    `folder`; those of an execution go with the next one.
+    """
+
+    def __init__(
+        self, job: Job, folder: pathlib.Path, *, steady: bool = False, instrumented: bool = False
+    ) -> None:
+        """`steady`: nothing is judged by a clock, but for hangs. `instrumented`: the subject is
+        loaded as in a worker of the job."""
+        selected = job.selected
+        super().__init__(job)
+        forking = job.engine.forking
+        probe = forking.module if forking and instrumented else ""
+        self._spec = dataclasses.replace(job.spec(folder), steady=steady, probe=probe)
+        self._own = selected.subject.instrument
+        self.turn_to(job)
+        self._home = folder
+        self._input = self._folder = folder / "0"
+        self._number = 0
+        self._is_single = True
+        """Whether the input needs none before it, each with a time limit of its own."""
+        self._extra_s = 0.0
+        self._spare = False
+        self._death_within_limit: Failure | None = None
+        self._pid: int | None = None
+        self._began_s = self._starved_s = 0.0
+        """When the silence that is measured began, and for how long the process had been without a
+        processor by then."""
+        self._nudges: list[signal.Signals] = []
+        self._outcome: Outcome | None = None
+        self._is_loading = False
+        self._loaded_s = 0.0
+        """CPU seconds that the execution had used when it last imported or compiled code."""
+
+    def turn_to(self, job: Job) -> None:
+        """Run later inputs through the check of this job, which has the same subject."""
+        super().turn_to(job)
+        check = job.selected.check
+        self._spec = dataclasses.replace(self._spec, job=job.name, check=job.selected.check_name)
+        self._limit_s = check.timeout_s + GRACE_S
+        self._deaf_s = (SWALLOWED + 1) * check.timeout_s
+        """CPU seconds after which its own watch has nothing more to say."""
+        self._memory_bytes = 2 * check.memory_mib << 20
+
+    def poll_loaded(self) -> bool | None:
+        """Return whether the child of `prepare` could load the job; None while it is at work."""
+        worker = self._worker
+        if worker is None:
+            return False
+        has_ended = worker.ended() is not None
+        if any(isinstance(message, messages.Ready) for message in worker.messages()):
+            return True
+        is_late = time.monotonic() - worker.heard_s - starved_s(worker.pid) > START_LIMIT_S
+        return False if has_ended or is_late else None
+
+    def prepare(self) -> Worker:
+        """The child, started if there is none: it imports the subject before any input comes."""
+        worker = self._worker
+        if worker is None or worker.ended() is not None or self._pid == worker.pid:
+            self.close()  # one that could not fork ran the last input itself, and is about to end
+            program = self._job.usual_engine.replay(self._job.setting)
+            worker = self._worker = Worker(program, self._spec, requests=True)
+        return worker
+
+    def submit(self, data: bytes) -> None:
+        """Begin to run `data`. Only when not busy."""
+        worker = self.prepare()
+        shutil.rmtree(self._folder, ignore_errors=True)
+        self._number += 1
+        self._folder = self._home / str(self._number)
+        self._folder.mkdir()
+        self._input = self._folder / "input"
+        self._input.write_bytes(data)
+        self._extra_s = 0.0 if input_sequences.expected(data) is None else PROBE_LIMIT_S
+        self._is_single = len(input_sequences.split(data)) == 1 and not self._extra_s
+        self._busy, self._death_within_limit = True, None
+        self._ask(worker, limited=True)
+
+    def _ask(self, worker: Worker, *, limited: bool) -> None:
+        request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
+        job = {"job": self._spec.job, "check": self._spec.check}
+        worker.request({**request, **job, "spare": self._spare})
+        self._pid, self._outcome = None, None
+        self._is_loading, self._loaded_s = False, 0.0
+        self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
+
+    def poll(self) -> Outcome | None:
+        """The outcome once there is one. Never blocks."""
+        worker = self._worker
+        if worker is None or not self._busy:
+            return None
+        code = worker.ended()
+        for message in worker.messages():
+            self._take(message, self._folder)
+            # A fork ends after its refusal, and that end must not count for the next input.
+            over = isinstance(message, Ended if self._pid is not None else Ended | Refused)
+            if over and self._outcome is not None and not self._looks_again(worker, self._outcome):
+                self._busy = False
+                if self._pid is None:  # it cannot load the check, and is about to end
+                    self.close()
+                return self._settled(self._outcome)
+        if code is not None:
+            self._busy = False
+            log = worker.folder / "log.txt"
+            return Outcome(refused=f"the replay process ended ({cause_of(code)}); see {log}")
+        self._hurry(worker)
+        return None
+
+    def outline(self, data: bytes, *, spare: bool) -> outlines.Outline:
+        """The outline that one execution of `data` shows, with spare steps or without; empty unless
+        it is a test case whose process survives."""
+        self._spare = spare
+        try:
+            self.run(data)
+        finally:
+            self._spare = False
+        return outlines.read(self._folder)
+
+    def _looks_again(self, worker: Worker, outcome: Outcome) -> bool:
+        """Run an input that killed its process once more, now without a limit on its memory.
+
+        C code that does not look at what an allocation returned dies natively where memory is
+        refused; whether it would have died anyway is what tells its bug from our limit.
+        """
+        failure = outcome.failure
+        if self._death_within_limit is not None or failure is None or failure.kind != "death":
+            return False
+        if failure.type in EXTERNAL or self._pid == worker.pid:  # it could not fork: it is gone
+            return False
+        self._death_within_limit = failure
+        self._ask(worker, limited=False)
+        return True
+
+    def _settled(self, outcome: Outcome) -> Outcome:
+        """The outcome as it counts; a test case's failure begins with what the test case is."""
+        outcome = self._of_both_looks(outcome)
+        program = self._folder / PROGRAM
+        if outcome.failure is None or not program.is_file():
+            return outcome
+        told = program.read_text(encoding="utf-8", errors="replace")[:MAX_PROGRAM]
+        told = mask(told, cut=len(told) == MAX_PROGRAM).rstrip()
+        failure = dataclasses.replace(outcome.failure, text=f"{told}\n\n{outcome.failure.text}")
+        return dataclasses.replace(outcome, failure=failure)
+
+    def _of_both_looks(self, outcome: Outcome) -> Outcome:
+        first = self._death_within_limit
+        if first is None or (outcome.failure is not None and outcome.failure.type == first.type):
+            return outcome
+        text = f"{first.text}\nWith more memory than the limit it does not end like this.\n"
+        failure = dataclasses.replace(first, kind="memory", text=text)
+        return Outcome(failure, fingerprint(failure, self._own))
+
+    def _take(self, message: Message, folder: pathlib.Path) -> None:
+        match message:
+            case Refused(message=text, exit_code=code):
+                self._outcome = Outcome(refused=text, exit_code=code)
+            case Broke(text=text):
+                raise RuntimeError(f"the replay process broke:\n{text}")
+            case Begun(pid=pid):
+                self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
+                self._nudges = [*_NUDGES]
+            case Loading(is_active=is_active):
+                self._is_loading = is_active
+                if self._pid is not None:
+                    self._began_s, self._starved_s = time.monotonic(), starved_s(self._pid)
+                    self._loaded_s = used_s(self._pid)
+                    self._nudges = [*_NUDGES]
+            case messages.Outcome(failure=None):
+                self._outcome = Outcome()
+            case messages.Outcome(failure=dict(record), fingerprint=mark):
+                smaller = (folder / SMALLER).read_bytes() if self._extra_s else b""
+                self._outcome = Outcome(from_record(record), mark, smaller=smaller)
+            case Ended(code=code) if self._outcome is None:
+                failure = self._death(code, folder)
+                self._outcome = Outcome(failure, fingerprint(failure, self._own))
+
+    def _death(self, code: int, folder: pathlib.Path) -> Failure:
+        fault = folder / "fault.txt"
+        text = fault.read_text(encoding="utf-8", errors="replace") if fault.exists() else ""
+        failure = from_death(cause_of(code), text, self._spec.sys_path)
+        if len(self._nudges) >= 2:
+            return failure
+        return as_hang(failure)
+
+    def _hurry(self, worker: Worker) -> None:
+        """End an execution that neither uses CPU time nor ends, as `Worker.nudge_if_silent`."""
+        is_unlimited = self._death_within_limit is not None or self._spec.memory_limit == "resident"
+        if self._pid is not None and is_unlimited:
+            self._end_if_too_big(self._pid)
+        if self._pid is not None and self._is_deaf(self._pid):
+            self._began_s, self._starved_s = -math.inf, 0.0  # no grace would help
+        limit_s = START_LIMIT_S if self._pid is None else self._limit_s + self._extra_s
+        limit_s += SILENCE_S if self._is_loading else 0.0
+        passed_s = time.monotonic() - self._began_s
+        if passed_s < limit_s:
+            return
+        without_s = starved_s(self._pid or worker.pid)
+        if passed_s - (without_s - self._starved_s) < limit_s:
+            return  # on a busy machine, time without a processor is no silence
+        if self._pid is None:
+            worker.kill()
+        elif self._nudges:
+            self._began_s = time.monotonic() - limit_s + NUDGE_S
+            self._starved_s = without_s
+            if self._nudges[0] == signal.SIGUSR1 and self._used_s(self._pid) > self._deaf_s:
+                self._nudges.pop(0)  # that wakes only who sleeps
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self._pid, self._nudges.pop(0))
+
+    def _is_deaf(self, pid: int) -> bool:
+        """Whether a fork with one input has computed for longer than its own watch would let it."""
+        is_fork = self._worker is not None and pid != self._worker.pid
+        is_unwarned = signal.SIGUSR1 in self._nudges and self._outcome is None
+        is_watched = is_fork and is_unwarned and self._is_single and not self._is_loading
+        return is_watched and self._used_s(pid) > self._deaf_s + BEYOND_S
+
+    def _used_s(self, pid: int) -> float:
+        """Return the CPU seconds that count against the time limit of the execution."""
+        return used_s(pid) - self._loaded_s
+
+    def _end_if_too_big(self, pid: int) -> None:
+        """Address space is not limited in the second look, so what is really used has to be."""
+        if resident_bytes(pid) > self._memory_bytes:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)

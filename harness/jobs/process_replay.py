@@ -1,0 +1,85 @@
+"""Replays each input in a new process, for engines that cannot fork."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import shutil
+import time
+
+from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
+from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s
+from fuzzfarm.harness.protocol.messages import Begun, Refused
+from fuzzfarm.harness.protocol.outlines import Outline
+
+
+class ProcessReplayer(Replayer):
+    """Starts the engine's replay program for each input. Exit code 0 means that it passed."""
+
+    def __init__(self, job: Job, folder: pathlib.Path) -> None:
+        super().__init__(job)
+        self._folder = folder / "replay"
+        self._deadline_s = 0.0
+        self._is_late = False
+        self._refusal: Outcome | None = None
+
+    def prepare(self) -> None:
+        """Do nothing, because the program needs its input when it starts."""
+
+    def submit(self, data: bytes) -> None:
+        """Start a process that runs `data`."""
+        self.close()
+        shutil.rmtree(self._folder, ignore_errors=True)
+        self._folder.mkdir(parents=True)
+        path = self._folder / "input"
+        path.write_bytes(data)
+        job = self._job
+        spec = dataclasses.replace(job.spec(self._folder), inputs=(str(path),))
+        self._worker = Worker(job.usual_engine.replay(job.setting), spec)
+        self._deadline_s = time.monotonic() + START_LIMIT_S
+        self._busy, self._is_late, self._refusal = True, False, None
+
+    def poll(self) -> Outcome | None:
+        """Return the outcome once the process has ended, without blocking."""
+        worker, check = self._worker, self._job.selected.check
+        if worker is None:
+            return None
+        code = worker.ended()
+        for message in worker.messages():
+            if isinstance(message, Begun):
+                self._deadline_s = time.monotonic() + check.timeout_s + GRACE_S
+            elif isinstance(message, Refused):
+                self._refusal = Outcome(refused=message.message, exit_code=message.exit_code)
+        if code is None:
+            worker.limit_resident_memory(check.memory_mib)
+            self._end_if_late(worker)
+            return None
+        outcome = self._refusal or self._outcome(worker, code)
+        self.close()
+        return outcome
+
+    def outline(self, data: bytes, *, spare: bool) -> Outline:
+        """Return an empty outline, because the inputs are not Hypothesis test cases."""
+        del data, spare
+        return Outline()
+
+    def _end_if_late(self, worker: Worker) -> None:
+        """Abort a process that is past its deadline, and kill it if it still does not end."""
+        # On a busy machine, time without a processor does not count.
+        late_s = time.monotonic() - starved_s(worker.pid) - self._deadline_s
+        if late_s > NUDGE_S and self._is_late:
+            worker.kill()
+        elif late_s > 0 and not self._is_late:
+            self._is_late = True
+            worker.abort()
+
+    def _outcome(self, worker: Worker, code: int) -> Outcome:
+        if code == 0 and not self._is_late:
+            return Outcome()
+        failure: Failure = worker.death(code) or from_death(cause_of(code), "")
+        failure = as_hang(failure) if self._is_late else failure
+        return Outcome(failure, fingerprint(failure, self._job.selected.subject.instrument))

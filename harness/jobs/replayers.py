@@ -1,0 +1,17 @@
+"""Chooses the replayer that suits a job's engine."""
+
+from __future__ import annotations
+
+import pathlib
+
+from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.process_replay import ProcessReplayer
+from fuzzfarm.harness.jobs.replay import Replayer
+
+
+def replayer_for(job: Job, folder: pathlib.Path, *, steady: bool = False) -> Replayer:
+    """Return a replayer that works in `folder`. With `steady`, only hangs depend on a clock."""
+    if job.usual_engine.forking is None:
+        return ProcessReplayer(job, folder)
+    return ForkReplayer(job, folder, steady=steady)
