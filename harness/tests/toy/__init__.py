@@ -1,0 +1,1 @@
+"""A toy engine and its target, which show that an engine needs no change to the farm."""
