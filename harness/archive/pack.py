@@ -40,7 +40,7 @@ ELSEWHERE: Final = -1
 UNKNOWN: Final = "."
 """Letter for an input that a ledger says nothing of."""
 CLAIMED_LETTER: Final = "?"
-"""Letter for the verdict `ledger.CLAIMED`, which is empty."""
+"""Letter for the verdict `corpus_index.CLAIMED`, which is empty."""
 WEIGHT: Final = {letter: weight for weight, letter in enumerate(".?-!+")}
 """Order of verdicts on an input, the one that stays last: one machine may need what adds nothing on
 another, and one that was tried again and passed is not set aside any more."""

@@ -1,7 +1,7 @@
 """The modules and functions that a job runs without instrumentation.
 
 An exclusion is a module's name, or `module:qualified.name` for a function with all that is defined
-in it. The supervisor finds them (see `runs/diagnoses.py`) and puts them into the job's spec.
+in it. The supervisor finds them (see `runs/diagnosis_queue.py`) and puts them into the job's spec.
 """
 
 from __future__ import annotations

@@ -8,8 +8,8 @@ import pytest
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_death, with_project
 from fuzzfarm.harness.failures.fingerprint import blamed, fingerprint, former, title
-from fuzzfarm.harness.failures.frames import EVENT_LOOP
 from fuzzfarm.harness.failures.ownership import Project
+from fuzzfarm.targets.toolkit import event_loop
 
 INSTALLED = "/srv/venv/lib/python3.11/site-packages"
 TABLE = Frame("table", "row", 9, f"{INSTALLED}/table.py", 'raise IndexError("no such row")')
@@ -103,7 +103,7 @@ def test_the_location_of_a_group_is_that_of_its_cause() -> None:
 
 def test_a_hang_in_the_event_loop_is_named_by_the_coroutine() -> None:
     """The watch sees only asyncio while a coroutine waits."""
-    frames = (Frame(EVENT_LOOP, "run_step", 3), call("outer"), call("waits"))
+    frames = (Frame(event_loop.__name__, "run_step", 3), call("outer"), call("waits"))
     hang = Failure("hang", "Hang", "no end, in selectors.PollSelector.select", frames=frames)
     assert fingerprint(hang, ("shop",)) == "v2|hang|Hang|shop.waits"
 

@@ -103,7 +103,7 @@ class Bug:
 
     @functools.cached_property
     def timeline(self) -> list[Moment]:
-        """The last steps, if its program has the marks of `targets.world.marks`."""
+        """The last steps, if its program has the marks of `targets.toolkit.world.marks`."""
         found: list[Moment] = []
         marks: list[re.Match[str]] = []
         for line in self.program:
