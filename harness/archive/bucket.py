@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.archive.remote import SCHEME, GoneError, UnreachableError
+from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.targets.support.errors import FarmError
 
+SCHEME: Final = "s3://"
 LOGIN: Final = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
 ENDPOINTS: Final = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
 """Variables that name another server than Amazon's, the first that is set."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.archive import imported_packs
+from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.archive.local_corpus import Intake
 from fuzzfarm.harness.archive.pack import (
     DamagedError,
@@ -17,7 +18,7 @@ from fuzzfarm.harness.archive.pack import (
     read_index,
 )
 from fuzzfarm.harness.archive.push import contents
-from fuzzfarm.harness.archive.remote import GoneError, Place, UnreachableError
+from fuzzfarm.harness.archive.remote import Place
 from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, told
 from fuzzfarm.harness.home import Home
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.harness.archive import imported_packs, local_corpus
+from fuzzfarm.harness.archive.errors import GoneError
 from fuzzfarm.harness.archive.pack import (
     ELSEWHERE,
     WEIGHT,
@@ -17,7 +18,7 @@ from fuzzfarm.harness.archive.pack import (
     items_of,
     packed,
 )
-from fuzzfarm.harness.archive.remote import GoneError, Place
+from fuzzfarm.harness.archive.remote import Place
 from fuzzfarm.harness.archive.remote_contents import Holdings, told
 from fuzzfarm.harness.home import Home
 

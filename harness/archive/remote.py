@@ -8,19 +8,12 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Protocol
 
+from fuzzfarm.harness.archive.bucket import SCHEME, Bucket
+from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
-SCHEME = "s3://"
 POSSIBLE = "a place is a folder, or s3://BUCKET/PREFIX"
-
-
-class GoneError(Exception):
-    """An object that was listed is not there any more: somebody merged or removed it."""
-
-
-class UnreachableError(FarmError):
-    """The error for a place that cannot be read or written, with the reason."""
 
 
 class Place(Protocol):
@@ -98,8 +91,6 @@ def open_place(text: str) -> Place:
     FarmError for what is none, MissingError when a package is missing that speaks to it.
     """
     if text.startswith(SCHEME):
-        from fuzzfarm.harness.archive.bucket import Bucket  # its package is an extra
-
         return Bucket(text)
     if not text or "\0" in text or re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", text):
         raise FarmError(f"{text!r} is no place for a corpus: {POSSIBLE}")

@@ -18,6 +18,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from fuzzfarm.harness.archive.errors import GoneError
 from fuzzfarm.harness.archive.pack import (
     ELSEWHERE,
     MOST_BYTES,
@@ -27,7 +28,7 @@ from fuzzfarm.harness.archive.pack import (
     index_end,
     read_index,
 )
-from fuzzfarm.harness.archive.remote import GoneError, Place
+from fuzzfarm.harness.archive.remote import Place
 
 PACK: Final = ".pack"
 INDEX: Final = ".index"
