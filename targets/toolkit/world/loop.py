@@ -13,10 +13,38 @@ import contextvars
 import heapq
 import socket
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
-if TYPE_CHECKING:
-    from fuzzfarm.targets.toolkit.world.network import Network
+from fuzzfarm.targets.toolkit.world.links import Address, Link
+
+
+class Connection(asyncio.Transport):
+    """An established connection that has no protocol until `begin` is called."""
+
+    def begin(self, protocol: Any) -> None:
+        """Attach the protocol and start delivering data to it."""
+        raise NotImplementedError
+
+
+class Sockets(Protocol):
+    """The socket operations that an event loop delegates to its network."""
+
+    def resolve(self, name: str | bytes | None) -> str:
+        """Return the address of a host, or raise OSError if there is no such host."""
+
+    def bind(
+        self, protocol: Any, local: Address | None, remote: Address | None
+    ) -> asyncio.DatagramTransport:
+        """Open a datagram socket, or raise OSError if its port is taken."""
+
+    def listen(self, factory: Callable[[], Any], port: int) -> asyncio.AbstractServer:
+        """Start a server, or raise OSError if its port is taken."""
+
+    async def links(self, source: str, target: str) -> tuple[Link, Link]:
+        """Return the links in both directions, or raise OSError if either one is blocked."""
+
+    async def connect(self, target: Address) -> Connection:
+        """Connect to a server, or raise OSError if it cannot be reached."""
 
 
 class Life:
@@ -49,7 +77,7 @@ class Lives(asyncio.BaseEventLoop):
 
     def __init__(self, *terms: Any) -> None:
         super().__init__(*terms)
-        self.network: Network | None = None
+        self.network: Sockets | None = None
         self.silent = 0
         """Number of lives that are paused or dead, and of tasks that stand still: what they have
         asked for must not run."""
@@ -113,7 +141,7 @@ class Lives(asyncio.BaseEventLoop):
         """Nothing: it is no error when a program still does something as its world ends."""
 
     @property
-    def _network(self) -> Network:
+    def _network(self) -> Sockets:
         if self.network is None:
             raise RuntimeError("this loop has no network")
         return self.network

@@ -18,8 +18,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.toolkit.world.hosts import World
+from fuzzfarm.targets.toolkit.world.links import Address, Link
 from fuzzfarm.targets.toolkit.world.loop import Lives
-from fuzzfarm.targets.toolkit.world.network import Address, Link, Network
+from fuzzfarm.targets.toolkit.world.network import Network
 from fuzzfarm.targets.toolkit.world.real_sockets import Edge, RealLoop, RealWorld
 from fuzzfarm.targets.toolkit.world.streams import Stream
 

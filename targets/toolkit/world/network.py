@@ -5,40 +5,19 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import copy
-import dataclasses
 import errno
 import random
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit.world.links import Address, Link
 from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
 from fuzzfarm.targets.toolkit.world.streams import Listener, Stream
 
-Address = tuple[str, int]
-"""Address of a host, and port."""
 LOCAL: Final = frozenset({"", "localhost", "127.0.0.1", "0.0.0.0", "::", "::1"})
 """Names by which a host calls itself."""
 FIRST_PORT: Final = 40_000
 """Port that a socket gets which asks for none."""
-
-
-@dataclasses.dataclass(slots=True)
-class Link:
-    """The way from one host to another, in this direction."""
-
-    delay_s: float = 0.001
-    spread_s: float = 0.0
-    """Up to so much is added by chance, so that datagrams pass one another."""
-    loss: float = 0.0
-    """Part of the datagrams that is lost by chance, from 0 to 1."""
-    is_cut: bool = False
-    """Nothing arrives, and the sender does not notice."""
-    refuses: bool = False
-    """Sending raises an error: the host knows that there is no way."""
-    lose: int = 0
-    """So many datagrams are lost next."""
-    double: int = 0
-    """So many datagrams arrive twice, next."""
 
 
 class Network:

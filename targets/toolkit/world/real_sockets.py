@@ -18,8 +18,9 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.toolkit.world.hosts import World
+from fuzzfarm.targets.toolkit.world.links import Address
 from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
-from fuzzfarm.targets.toolkit.world.network import Address, Datagrams, Network
+from fuzzfarm.targets.toolkit.world.network import Datagrams, Network
 
 IDLE_S: Final = 0.001
 """Wall seconds for which the loop rests when all that it has is for somebody who is paused."""

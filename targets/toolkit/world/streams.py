@@ -7,15 +7,23 @@ import collections
 import contextvars
 import errno
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
-
-if TYPE_CHECKING:
-    from fuzzfarm.targets.toolkit.world.network import Address, Network
+from fuzzfarm.targets.toolkit.world.links import Address, Link
+from fuzzfarm.targets.toolkit.world.loop import LIFE, Connection, Life, Lives
 
 
-class Stream(asyncio.Transport):
+class Carrier(Protocol):
+    """The part of a network that a connection uses to deliver its bytes."""
+
+    loop: Lives
+    sent_bytes: int
+
+    def way(self, source: str, target: str) -> Link:
+        """Return the current link between two addresses."""
+
+
+class Stream(Connection):
     """One end of a connection."""
 
     PATIENCE_S: Final = 10.0
@@ -26,7 +34,7 @@ class Stream(asyncio.Transport):
     peer: Stream
 
     def __init__(
-        self, network: Network, address: Address, other: Address, life: Life | None = None
+        self, network: Carrier, address: Address, other: Address, life: Life | None = None
     ) -> None:
         super().__init__({"sockname": address, "peername": other})
         self.life = life or LIFE.get()
