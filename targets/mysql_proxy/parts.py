@@ -14,9 +14,9 @@ from fuzzfarm.targets.mysql.reference.handshake import parse_response
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql_proxy.line import QUERY
 from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
-from fuzzfarm.targets.mysql_proxy.reference.digests import digest
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
+from fuzzfarm.targets.sql.digests import digest
 from fuzzfarm.targets.sql.reference import Normalizer
 from fuzzfarm.targets.toolkit.oracles import Violation
 

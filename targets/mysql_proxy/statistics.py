@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
-from fuzzfarm.targets.mysql_proxy.reference.digests import digest
 from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
+from fuzzfarm.targets.sql.digests import digest
 from fuzzfarm.targets.toolkit import machine_load, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.threads import at_once

@@ -47,7 +47,7 @@ TARGET = Target(
         "proxy": Subject(
             adapter="fuzzfarm.targets.sql.subjects:proxy",
             summary="the normalizer of the farm's MySQL proxy: one compiled expression",
-            instrument=("fuzzfarm.targets.mysql_proxy.reference.digests",),
+            instrument=("fuzzfarm.targets.sql.digests",),
         ),
         "sqlparse": Subject(
             adapter="fuzzfarm.targets.sql.subjects:sqlparse",

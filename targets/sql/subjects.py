@@ -32,7 +32,7 @@ def reference() -> Implementation:
 
 def proxy() -> Implementation:
     """The normalizer of the farm's MySQL proxy."""
-    from fuzzfarm.targets.mysql_proxy.reference import digests
+    from fuzzfarm.targets.sql import digests
 
     return Implementation(
         name="proxy",

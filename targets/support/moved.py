@@ -29,6 +29,7 @@ MOVED = {
     "masking": "support.masking",
     "memory": "toolkit.memory_network",
     "memory_loop": "toolkit.memory_loop",
+    "mysql_proxy.reference.digests": "sql.digests",
     "offers": "discovery.project_targets",
     "old_names": "support.old_names",
     "oracles": "toolkit.oracles",

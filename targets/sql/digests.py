@@ -1,4 +1,4 @@
-"""The digests of target `sql`, by one compiled expression: a proxy makes one for every statement.
+"""The normalizer of the reference MySQL proxy: one compiled expression, fast enough for a proxy.
 
 Each match is a run of tokens that stay as they are, and then one thing that does not: a literal, a
 gap other than a single blank, or a list behind IN or VALUES. Nothing gives back what it took, so
