@@ -7,6 +7,16 @@ from collections.abc import Sequence
 
 MAX_PREFIX = 200
 """Characters before a traceback that may be the mark of a log, to be expected on every line."""
+MAX_LINE = 10_000
+"""Characters of a line that are looked at."""
+
+_COLOUR = re.compile(r"\x1b\[[0-9;]*m")  # sanitizers and Python 3.13 colour their reports
+
+
+def plain_lines(text: str) -> list[str]:
+    """Split a log into lines, and remove colours and non-breaking spaces."""
+    plain = _COLOUR.sub("", text).replace("\xa0", " ").replace("\r\n", "\n").replace("\r", "\n")
+    return plain.split("\n")
 
 
 def shape(before: str, following: Sequence[str]) -> str:

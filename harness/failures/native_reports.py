@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import Failure, from_death
 from fuzzfarm.harness.failures.frames import DRIVER, LIBRARY, RUNNER, Sieve, is_library
-from fuzzfarm.harness.failures.log_prefixes import shape, stripped
+from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
 
 _FATAL = re.compile(
     r"(?P<before>.*?)(?:Fatal Python error: (?P<error>.+)|(?P<late>Timeout \(.+\)!)"
@@ -29,6 +29,16 @@ _LATE = re.compile(
     r"(?i)time_?d?_?out\w*$|^timeout|hang$|alarm\w*$|deadline\w*$|^KeyboardInterrupt$"
 )
 _SAID = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\):\Z|\)!\Z")
+
+
+def failure_from_output(text: str) -> Failure | None:
+    """Return the failure in a process's last faulthandler, sanitizer or gdb report.
+
+    Return None if the output has no such report. Colours, log prefixes and other output around
+    the report are ignored. A faulthandler timeout is a hang; every other report is a death.
+    """
+    found = last_death([line[:MAX_LINE].rstrip() for line in plain_lines(text)])
+    return found[1] if found else None
 
 
 def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:

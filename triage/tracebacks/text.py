@@ -23,7 +23,7 @@ from fuzzfarm.harness.failures.failure import (
 )
 from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
 from fuzzfarm.harness.failures.frames import knows_subject
-from fuzzfarm.harness.failures.log_prefixes import shape, stripped
+from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -35,8 +35,6 @@ from fuzzfarm.triage.tracebacks.writers import of_last_writer
 
 MAX_REPEATS = 20
 """Frames made of one "[Previous line repeated …]": enough to see a recursion."""
-MAX_LINE = 10_000
-"""Characters of a line that are looked at."""
 MAX_DEPTH = 10
 """Groups in groups that are read; CPython prints no more."""
 MAX_WRAPS = 3
@@ -62,7 +60,6 @@ _NEXT_MEMBER = re.compile(r"  \+-{5,} .+ -{5,}")
 _MARKS = re.compile(r" *[~^][~^ ]*")
 _CLOSED = re.compile(r" {2,}\+-{5,}")
 _IN_GROUP = re.compile(r" +[|+]")
-_COLOUR = re.compile(r"\x1b\[[0-9;]*m")  # 3.13 and later paint tracebacks
 _CHILD_DIED = re.compile(
     r"Broken\w+$|CalledProcessError$|EOFError$|ConnectionResetError$|\w*(?:Lost|Died|Crashed)\w*$"
 )
@@ -87,8 +84,7 @@ def read(text: str) -> Failure | None:
 
 def _of_log(text: str) -> Failure | None:
     """The last failure in the lines of who wrote it, or else in all."""
-    plain = _COLOUR.sub("", text).replace("\xa0", " ").replace("\r\n", "\n").replace("\r", "\n")
-    lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain.split("\n"))]
+    lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain_lines(text))]
     own = None if last_death(lines) else of_last_writer(lines)
     found = _of_lines(own) if own else None
     return found if found is not None and found.frames else _of_lines(lines)
