@@ -37,6 +37,7 @@ from fuzzfarm.harness.failures.fingerprint import VERSION, coarser, where
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.moved import original_name
 
 __all__ = [
     "STATES",
@@ -324,7 +325,8 @@ def _is_another(known: Crash, crash: Crash) -> bool:
     if call is None or known.fingerprint != coarser(failure, own):
         return False
     frames = (frame for link in links(known.example.failure) for frame in link.frames)
-    return all((frame.module, frame.function) != (call.module, call.function) for frame in frames)
+    place = (original_name(call.module), call.function)
+    return all((original_name(frame.module), frame.function) != place for frame in frames)
 
 
 def _renamed(home: Home, before: str, crash: Crash) -> Crash:

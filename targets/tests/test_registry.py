@@ -54,7 +54,7 @@ def errors_of(known: registry.Registry) -> dict[str, str]:
 def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
     """Built-in targets are found by their folder alone, with their corpus; none is broken."""
     known = registry.discover(tmp_path)
-    folder = pathlib.Path(registry.__file__).parent.resolve()
+    folder = pathlib.Path(registry.__file__).resolve().parents[1]
     packages = {file.parent.name for file in folder.glob("*/__init__.py")} - {
         "tests",
         *registry.MACHINERY,
