@@ -83,7 +83,7 @@ def test_listing_imports_no_subject_and_no_engine() -> None:
         text=True,
         check=True,
         timeout=60,
-        cwd=pathlib.Path(registry.__file__).parents[2],
+        cwd=pathlib.Path(registry.__file__).parents[3],
     )
     imported = set(done.stdout.split())
     assert "fuzzfarm" in imported
