@@ -1,1 +1,79 @@
-"""Finds bugs in parsers and servers, from Python; its rooms are the folders beside this one."""
+"""A coverage-guided fuzzer for Python libraries, Hypothesis tests and network servers.
+
+This module is the public API (see docs/api.md). It runs first in every process, so it imports
+nothing until a name is used. A new name goes into `__all__`, `_EXPORTS` and the typed imports.
+"""
+
+__all__ = [
+    "Draw",
+    "FarmError",
+    "Fault",
+    "Fuzz",
+    "Grammar",
+    "Inputs",
+    "Machine",
+    "MissingError",
+    "Permissions",
+    "Property",
+    "ServerGoneError",
+    "Subject",
+    "Suite",
+    "Target",
+    "Violation",
+    "Wire",
+    "check_contract",
+]
+
+_EXPORTS = {
+    "Draw": "fuzzfarm.targets.toolkit.drawing",
+    "FarmError": "fuzzfarm.targets.support.errors",
+    "Fault": "fuzzfarm.targets.toolkit.kinds",
+    "Fuzz": "fuzzfarm.targets.toolkit.kinds",
+    "Grammar": "fuzzfarm.targets.toolkit.grammar",
+    "Inputs": "fuzzfarm.targets.toolkit.kinds",
+    "Machine": "fuzzfarm.targets.toolkit.kinds",
+    "MissingError": "fuzzfarm.targets.support.errors",
+    "Permissions": "fuzzfarm.targets.toolkit.permissions",
+    "Property": "fuzzfarm.targets.toolkit.kinds",
+    "ServerGoneError": "fuzzfarm.targets.support.errors",
+    "Subject": "fuzzfarm.targets.toolkit.kinds",
+    "Suite": "fuzzfarm.targets.toolkit.kinds",
+    "Target": "fuzzfarm.targets.toolkit.kinds",
+    "Violation": "fuzzfarm.targets.toolkit.oracles",
+    "Wire": "fuzzfarm.targets.toolkit.kinds",
+    "check_contract": "fuzzfarm.targets.discovery.contract_check",
+}
+"""Public name → the module that defines it. `fuzz gate` and `triage export` read this table."""
+
+TYPE_CHECKING = False  # importing `typing` would delay every process
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.contract_check import check_contract
+    from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
+    from fuzzfarm.targets.toolkit.drawing import Draw
+    from fuzzfarm.targets.toolkit.grammar import Grammar
+    from fuzzfarm.targets.toolkit.kinds import (
+        Fault,
+        Fuzz,
+        Inputs,
+        Machine,
+        Property,
+        Subject,
+        Suite,
+        Target,
+        Wire,
+    )
+    from fuzzfarm.targets.toolkit.oracles import Violation
+    from fuzzfarm.targets.toolkit.permissions import Permissions
+else:
+    # A type checker that saw `__getattr__` would accept every misspelled name.
+
+    def __getattr__(name: str) -> object:
+        """Import a public name on its first use."""
+        if name not in _EXPORTS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        value = globals()[name] = getattr(__import__(_EXPORTS[name], fromlist=[name]), name)
+        return value
+
+    def __dir__() -> list[str]:
+        """List the public names, including those that are not imported yet."""
+        return sorted({*globals(), *__all__} - {"TYPE_CHECKING"})

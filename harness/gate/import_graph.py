@@ -12,7 +12,7 @@ import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.gate.imports import imports_of, parents
+from fuzzfarm.harness.gate.imports import defining_module, imports_of, parents
 from fuzzfarm.targets.discovery.registry import FARM
 
 FOREIGN: Final = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
@@ -65,6 +65,7 @@ class Project:
         waiting = [(file.resolve(), "") for file in files]
         new = set(names)
         while new or waiting:
+            new |= {defining_module(name) for name in new}
             around = {top for name in new for top in parents(name)}
             for name in (new | around) - asked:
                 asked.add(name)
@@ -102,8 +103,8 @@ class Project:
 
     def _is_there(self, text: str) -> bool:
         """Whether a text is the name of a module of the project."""
-        place = self._of(text)
-        return not place.is_missing and bool(place.files or place.folders)
+        places = (self._of(text), self._of(defining_module(text)))
+        return any(not place.is_missing and (place.files or place.folders) for place in places)
 
     def _of(self, name: str) -> _Place:
         """Place of a module in the project; a missing one if it is not the project's."""

@@ -10,6 +10,10 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm import _EXPORTS
+from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.moved import current_name
+
 _MODULE: Final = re.compile(r"([^\W\d]\w*(?:\.[^\W\d]\w*)*)(?::[\w.]*)?")
 """A module's name, maybe with an object behind it, as entry points and targets write them."""
 _BY_NAME: Final = frozenset(
@@ -47,6 +51,8 @@ def imports_of(path: pathlib.Path, package: str) -> Imports:
 
     One that cannot be parsed hides all that it imports.
     """
+    if package == FARM and path.name == "__init__.py":
+        return Imports(frozenset())  # a public name counts only for the file that uses it
     status = path.stat()
     return _read(path, package, (status.st_mtime_ns, status.st_size))
 
@@ -65,6 +71,9 @@ def _read(path: pathlib.Path, package: str, _state: tuple[int, int]) -> Imports:
         match node:
             case ast.Import():
                 names.update(alias.name for alias in node.names)
+                below.update(FARM for alias in node.names if alias.name == FARM and alias.asname)
+            case ast.Attribute(value=ast.Name(id=top), attr=name) if top == FARM:
+                names.add(f"{FARM}.{name}")
             case ast.ImportFrom():
                 source = _absolute("." * node.level + (node.module or ""), package)
                 names.add(source)
@@ -84,6 +93,8 @@ def _read(path: pathlib.Path, package: str, _state: tuple[int, int]) -> Imports:
             case _:
                 pass
     below = {name.removesuffix(".*") for name in below}
+    if FARM in below:
+        names.update(_EXPORTS.values())
     return Imports(
         frozenset(names - {""}),
         frozenset(texts),
@@ -139,6 +150,18 @@ def _absolute(name: str, package: str) -> str:
 
 def _joined(source: str, name: str) -> str:
     return f"{source}.{name}" if source else name
+
+
+def defining_module(name: str) -> str:
+    """Return the module behind a public name or an old name of the farm, or else `name` itself.
+
+    >>> defining_module("fuzzfarm.Violation"), defining_module("targets.oracles")
+    ('fuzzfarm.targets.toolkit.oracles', 'fuzzfarm.targets.toolkit.oracles')
+    """
+    top, _, rest = name.partition(".")
+    if top == FARM and rest in _EXPORTS:
+        return _EXPORTS[rest]
+    return current_name(f"{FARM}.{name}" if top == "targets" else name)
 
 
 def parents(name: str) -> Iterator[str]:

@@ -1,7 +1,50 @@
-"""A plug-in of pytest: tests that import the farm's rooms by their old names go on doing so."""
+"""A pytest plug-in that keeps old imports such as `targets.kinds` working in a project's tests.
+
+pytest loads it wherever the farm is installed, so it acts only in projects that use the farm.
+"""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.support import old_names
+import os
+import pathlib
+import sys
+import tomllib
+from typing import TYPE_CHECKING
 
-old_names.serve()  # before any conftest.py is imported
+from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support.text_encoding import text_of
+
+if TYPE_CHECKING:
+    import pytest
+
+_ENTRY_POINT = "fuzzfarm"
+"""The name under which pytest loads this plug-in automatically."""
+
+
+def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
+    """Serve the old names in any project if the user asks for this module with `-p`."""
+    if pluginmanager.get_name(sys.modules[__name__]) != _ENTRY_POINT:
+        pluginmanager.set_blocked(_ENTRY_POINT)  # pytest rejects a plug-in that has two names
+        old_names.serve()
+
+
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    """Serve the old names if the tests belong to a project that uses the farm."""
+    here = early_config.invocation_params.dir
+    arguments = early_config.known_args_namespace.file_or_dir or ["."]
+    starts = [early_config.rootpath, *(here / text.partition("::")[0] for text in arguments)]
+    paths = [pathlib.Path(os.path.realpath(start)) for start in starts]
+    folders = {folder for path in paths for folder in (path, *path.parents)}
+    if any(_uses_farm(folder / "pyproject.toml") for folder in folders):
+        old_names.serve()
+
+
+def _uses_farm(file: pathlib.Path) -> bool:
+    """Return whether a pyproject.toml has `[tool.fuzzfarm]` or offers targets by entry point."""
+    try:
+        text = text_of(file.read_bytes())
+        settings = tomllib.loads(text) if "fuzzfarm" in text else {}
+        entry_points = settings.get("project", {}).get("entry-points", {})
+        return "fuzzfarm" in settings.get("tool", {}) or "fuzzfarm.targets" in entry_points
+    except (OSError, ValueError, AttributeError, TypeError):
+        return False  # a missing or malformed file must not stop the user's tests

@@ -143,9 +143,7 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
         raise FarmError(f"{where} defines no TARGET: add TARGET = Target(subjects=…, checks=…)")
     if not isinstance(target, Target):
         got = type(target).__name__
-        raise FarmError(
-            f"TARGET of {where} is a {got}: make it a fuzzfarm.targets.toolkit.kinds.Target"
-        )
+        raise FarmError(f"TARGET of {where} is a {got}: make it a fuzzfarm.Target")
     _check_shape(target, where)
     name = module.rpartition(".")[2]
     folder = pathlib.Path(package.__file__ or ".").resolve().parent

@@ -69,7 +69,8 @@ def current_name(module: str) -> str:
     >>> current_name("fuzzfarm.targets.world.hosts")
     'fuzzfarm.targets.toolkit.world.hosts'
     """
-    return _translated(module, MOVED)
+    # For `from OLD_PACKAGE import OLD_MODULE`, Python asks for CURRENT_PACKAGE.OLD_MODULE.
+    return _translated(original_name(module), MOVED)
 
 
 def original_name(module: str) -> str:

@@ -1,90 +1,131 @@
-"""Imports by names of packages that the farm's rooms once had: `targets.kinds` and the like.
+"""Imports modules by their old names. Both names give the same module object.
 
-Whoever wrote them goes on with them. A package or folder of that name which is somebody else's
-always wins, also if it holds only a part: `targets.kinds` is the farm's where their `targets` has
-no `kinds`.
+There are two kinds of old name. Those in the table of `moved`, such as `fuzzfarm.targets.kinds`,
+work in every process. Those without the `fuzzfarm.` prefix, such as `targets.kinds`, work only
+after `serve`, and never hide another package: `targets.kinds` is the farm's module only if the
+user's own `targets` has no `kinds`.
+
+Every process of the farm imports this module at its start, so slow imports are deferred.
 """
 
 from __future__ import annotations
 
-import importlib
-import importlib.util
 import os
 import sys
-import types
-from collections.abc import Iterable, Sequence
-from importlib.machinery import ModuleSpec, PathFinder
-from typing import Any, Final
 
 from fuzzfarm.targets.support.moved import current_name
 
-ROOMS: Final = ("targets", "corpus", "harness", "triage", "reports")
-_FARM: Final = __name__.partition(".")[0]
-_PLACE: Final = __file__.removesuffix("/targets/support/old_names.py")
+TYPE_CHECKING = False  # importing `typing` would delay every process
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.machinery import ModuleSpec
+    from types import CodeType, ModuleType
+    from typing import Any
+
+ROOMS = ("targets", "corpus", "harness", "triage", "reports")
+_FARM = "fuzzfarm"
+_PLACE = __file__.removesuffix("/targets/support/old_names.py")
 
 
-class _Finder:
-    """Stands first among the finders, and has an answer only where no other has a better one."""
+class _MovedFinder:
+    """The finder of old names below `fuzzfarm.targets`."""
+
+    def find_spec(self, name: str, _path: object, _target: object = None) -> ModuleSpec | None:
+        """Return an alias if the module has moved."""
+        current = current_name(name)
+        return None if current == name else _alias(self, name, current)
+
+
+class _UnprefixedFinder:
+    """The finder of old names without the `fuzzfarm.` prefix."""
 
     def find_spec(
-        self, name: str, path: Sequence[str] | None, target: types.ModuleType | None = None
+        self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """The farm's module for one of the old names; None: the others decide."""
+        """Return an alias, unless the name belongs to another package."""
         room = name.partition(".")[0]
         if room not in ROOMS:
             return None
-        found = next(
-            filter(None, (self._asked(each, name, path, target) for each in _finders())), None
-        )
+        others = (one for one in sys.meta_path if one is not self and hasattr(one, "find_spec"))
+        found = next(filter(None, (one.find_spec(name, path, target) for one in others)), None)
         if found is not None and not _is_ours(found, room):
             return None
-        if path is None:  # in a checkout, the rooms themselves are on the way
+        if path is None:  # in a checkout, the farm's top-level folders are on `sys.path` too
+            from importlib.machinery import PathFinder
+
             found = PathFinder.find_spec(name, [entry for entry in sys.path if not _is_farm(entry)])
             if found is not None:
                 return found
-        today = current_name(f"{_FARM}.{name}")
-        known = importlib.util.find_spec(today)
-        if known is None:
-            return None
-        loader: Any = _Loader(today)  # no subclass: importlib.abc takes long to import
-        return ModuleSpec(name, loader, is_package=known.submodule_search_locations is not None)
-
-    @staticmethod
-    def _asked(
-        finder: object, name: str, path: Sequence[str] | None, target: types.ModuleType | None
-    ) -> ModuleSpec | None:
-        find = getattr(finder, "find_spec", None)
-        found: ModuleSpec | None = None if find is None else find(name, path, target)
-        return found
+        return _alias(self, name, current_name(f"{_FARM}.{name}"))
 
 
-class _Loader:
-    """Gives the module that is there already, under its name of today."""
+class _AliasLoader:
+    """A loader that returns the module which is imported under its current name."""
 
-    def __init__(self, today: str) -> None:
-        self._today = today
-        self._spec: ModuleSpec | None = None
+    def __init__(self, finder: _MovedFinder | _UnprefixedFinder, current: ModuleSpec) -> None:
+        self._finder = finder
+        self.current = current
 
-    def create_module(self, spec: ModuleSpec) -> types.ModuleType:
-        """The farm's module; Python is about to give it another `__spec__`."""
-        del spec
-        module = importlib.import_module(self._today)
-        self._spec = module.__spec__
+    def create_module(self, _spec: ModuleSpec) -> ModuleType:
+        """Import the module under its current name."""
+        import importlib
+
+        module = importlib.import_module(self.current.name)
+        self.current = module.__spec__ or self.current
         return module
 
-    def exec_module(self, module: types.ModuleType) -> None:
-        """Do nothing: the module has run already."""
-        module.__spec__ = self._spec
+    def exec_module(self, module: ModuleType) -> None:
+        """Restore the module's `__spec__`, which Python has replaced with that of the alias."""
+        module.__spec__ = self.current
+        if hasattr(module, "__path__"):
+            # A finder ahead of ours, such as pytest's, would find the package's files under their
+            # old names and run them a second time.
+            _put_first(self._finder)
+
+    def get_code(self, _name: str) -> CodeType | None:
+        """Return the module's code, which `python -m OLD_NAME` runs."""
+        loader: Any = self.current.loader
+        code: CodeType | None = loader.get_code(self.current.name)
+        return code
+
+
+_MOVED = _MovedFinder()
+_UNPREFIXED = _UnprefixedFinder()
+
+
+def serve_moved() -> None:
+    """Make old names such as `fuzzfarm.targets.kinds` importable in this process."""
+    _put_first(_MOVED)
 
 
 def serve() -> None:
-    """Have the old names imported from now on in this process."""
-    if not any(isinstance(finder, _Finder) for finder in sys.meta_path):
-        sys.meta_path.insert(0, _Finder())
+    """Make old names such as `targets.kinds` importable in this process."""
+    if _UNPREFIXED not in sys.meta_path:
+        _put_first(_UNPREFIXED)
 
 
-def _finders() -> Iterable[object]:
-    return [finder for finder in sys.meta_path if not isinstance(finder, _Finder)]
+def real_name(spec: ModuleSpec) -> str:
+    """Return the name of the module that importing this spec gives."""
+    loader: object = spec.loader
+    return loader.current.name if isinstance(loader, _AliasLoader) else spec.name
+
+
+def _put_first(finder: _MovedFinder | _UnprefixedFinder) -> None:
+    # One assignment, so that an import in another thread never misses the finder.
+    sys.meta_path[:] = [finder, *(one for one in sys.meta_path if one is not finder)]
+
+
+def _alias(finder: _MovedFinder | _UnprefixedFinder, name: str, current: str) -> ModuleSpec | None:
+    """Return a spec that imports `current` as `name`, or None if there is no such module."""
+    import importlib.util
+    from importlib.machinery import ModuleSpec
+
+    known = importlib.util.find_spec(current)
+    if known is None:
+        return None
+    loader: Any = _AliasLoader(finder, known)  # no subclass: importlib.abc takes long to import
+    is_package = known.submodule_search_locations is not None
+    return ModuleSpec(name, loader, origin=known.origin, is_package=is_package)
 
 
 def _is_ours(spec: ModuleSpec, room: str) -> bool:
@@ -96,4 +137,4 @@ def _is_ours(spec: ModuleSpec, room: str) -> bool:
 
 def _is_farm(entry: str) -> bool:
     """Whether the rooms can be found from this entry of `sys.path`: it is the farm's checkout."""
-    return os.path.exists(f"{entry or '.'}/{_FARM}/{ROOMS[0]}")  # noqa: PTH110 - as above
+    return os.path.exists(f"{entry or '.'}/{_FARM}/{ROOMS[0]}")  # noqa: PTH110 - pathlib takes long to import

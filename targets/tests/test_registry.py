@@ -145,7 +145,7 @@ BROKEN = {
     "exits": ("import sys\nsys.exit(3)\n", "SystemExit: 3", "__init__.py:2"),
     "syntax": ("x = (\n", "SyntaxError", "__init__.py:1"),
     "bare": ("", "defines no TARGET", "add TARGET"),
-    "wrong": ("TARGET = 3\n", "is a int", "fuzzfarm.targets.toolkit.kinds.Target"),
+    "wrong": ("TARGET = 3\n", "is a int", "fuzzfarm.Target"),
     "absent": ("import nosuchmodule_q\n", "needs nosuchmodule_q", "pip install"),
     "empty": (
         "from fuzzfarm.targets.toolkit.kinds import Target\n"

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Iterator
 
+from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.module_cache import Shelf
+from fuzzfarm.triage.export.module_cache import Shelf, aliased_module
 from fuzzfarm.triage.export.statements import Import, Piece
 
 _BESIDE = ("__file__", "__path__")
@@ -37,7 +39,8 @@ class Reach:
     def embeds(self, module: str) -> bool:
         """Whether the code of `module` is copied."""
         if module not in self._embedded:
-            self._embedded[module] = any(below(module, root) for root in self._roots)
+            is_below = any(below(module, root) for root in self._roots)
+            self._embedded[module] = is_below or aliased_module(module) is not None
         return self._embedded[module]
 
     def effects(self, module: str) -> list[int]:
@@ -120,12 +123,29 @@ class Reach:
         if not self.embeds(imported.module):
             return
         self._enter(needs, imported.module)
+        for name in self._public_names(module, imported):
+            self._need(needs, FARM, name, module)
+        if imported.module == FARM and imported.attribute in (None, "*"):
+            return  # the whole public API would bring most of the farm along
         if imported.attribute == "*" or (imported.attribute is None and not imported.renamed):
             self._whole(needs, imported.module)
         elif (aliased := self._alias(imported)) is None and imported.attribute is not None:
             self._need(needs, imported.module, imported.attribute, module)
         elif inside and aliased is not None:
             self._whole(needs, aliased)
+
+    def _public_names(self, module: str, imported: Import) -> list[str]:
+        """Return the public names that `module` uses through `import fuzzfarm` or a star import."""
+        pieces = self._shelf.module(module).pieces
+        binds_farm = imported.module == FARM if imported.renamed else imported.name == FARM
+        if imported.module == FARM and imported.attribute == "*":
+            used = {name for piece in pieces for name, _ in piece.reads}
+        elif imported.attribute is None and binds_farm:
+            attribute = re.compile(rf"\b{imported.name}\.(\w+)")
+            used = {name for piece in pieces for name in attribute.findall(piece.text)}
+        else:
+            return []
+        return sorted(name for name in used if self._shelf.binding(FARM, name))
 
     def _alias(self, imported: Import | None) -> str | None:
         """The copied module that an import binds; what is read of it decides what is kept."""

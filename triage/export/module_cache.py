@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import importlib.util
 import pathlib
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from importlib.machinery import ModuleSpec
 
+from fuzzfarm import _EXPORTS
+from fuzzfarm.targets.discovery.registry import BUILT_IN, FARM
+from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export.statements import Module, parse
 
@@ -22,8 +25,24 @@ class Shelf:
     def module(self, name: str) -> Module:
         """The module; FarmError when its source cannot be had."""
         if name not in self._modules:
-            self._modules[name] = _read(name)
+            self._modules[name] = self._stand_in(name) or _read(name)
         return self._modules[name]
+
+    def _stand_in(self, name: str) -> Module | None:
+        """Return plain imports in place of a module that relies on the farm's import machinery.
+
+        An exported test has neither the lazy public names nor the finder of old names.
+        """
+        if name == FARM:
+            return _reexporting(name, _EXPORTS, package=True)
+        if name == BUILT_IN:
+            return _reexporting(name, {}, package=True)
+        current = aliased_module(name)
+        if current is None:
+            return None
+        module = self.module(current)
+        names = sorted({bound for piece in module.pieces for bound in piece.binds})
+        return _reexporting(name, dict.fromkeys(names, current), package=module.package)
 
     def binding(self, module: str, name: str) -> list[int]:
         """Numbers of the pieces of `module` that bind `name`."""
@@ -40,6 +59,24 @@ class Shelf:
         if module not in self._there:
             self._there[module] = _is_there(module)
         return self._there[module]
+
+
+def aliased_module(name: str) -> str | None:
+    """Return the farm's module that an old name stands for, or None for any other name."""
+    if name.partition(".")[0] not in (FARM, *old_names.ROOMS):
+        return None
+    try:
+        spec = importlib.util.find_spec(name)
+    except (ImportError, ValueError):
+        return None
+    current = name if spec is None else old_names.real_name(spec)
+    return current if current != name and current.startswith(f"{FARM}.") else None
+
+
+def _reexporting(name: str, origins: Mapping[str, str], *, package: bool) -> Module:
+    """Return a module that only imports each name from its origin."""
+    source = "".join(f"from {origin} import {bound}\n" for bound, origin in origins.items())
+    return parse(name, source, package)
 
 
 def _is_there(module: str) -> bool:
