@@ -11,11 +11,12 @@ import shlex
 import click
 
 from fuzzfarm.harness import completion, line_coverage
-from fuzzfarm.harness.commands.run import PYTEST, selected
+from fuzzfarm.harness.commands.run import PYTEST
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
+from fuzzfarm.harness.runs.planning import selected
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder

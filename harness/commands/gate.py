@@ -14,7 +14,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands.interrupted import summarized
-from fuzzfarm.harness.commands.run import carry_out, selected, sinks
+from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
 from fuzzfarm.harness.gate.affected import Choice, choose, name_of
@@ -22,8 +22,10 @@ from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.runs.planning import Plan, selected
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Tests
@@ -106,7 +108,7 @@ def command(**given: Any) -> int:
             resting=_resting(jobs, choices),
         )
         listeners = _sinks(asked.as_json, asked.junit)
-        return carry_out(store, jobs, options, listeners, _told(change, choices))
+        return execute(Plan(store, jobs, options), listeners, _told(change, choices))
 
 
 def _limit_s(asked: _Asked) -> float:

@@ -11,8 +11,9 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.runs.execution import interrupted_events
 from fuzzfarm.harness.runs.listeners import Listeners, Sink
-from fuzzfarm.harness.runs.options import Stop, new_name
+from fuzzfarm.harness.runs.options import Stop
 
 Sinks = Callable[[bool, pathlib.Path | None], Sequence[Callable[[], Sink]]]
 """A function from the options --json and --junit to the factories of a command's sinks."""
@@ -40,19 +41,10 @@ def summarized(sinks: Sinks) -> Callable[[Callable[..., int]], Callable[..., int
 
 def _summarize(sinks: Sinks, given: dict[str, Any], wall_s: float) -> None:
     """Report a run without jobs. It has done nothing, so it gets no event log."""
-    from fuzzfarm.harness.runs.events import Event, RunFinished, RunStarted, Said
-
-    events: list[Event] = [
-        RunFinished("interrupted", signals.INTERRUPTED, (), (), (), round(wall_s, 3))
-    ]
-    if given["as_json"]:  # programs rely on the first event of a run
-        command = shlex.join(["fuzz", *sys.argv[1:]])
-        started = RunStarted(
-            given["selections"], jobs=(), budget_s=0.0, seed=0, parallel=0, command=command
-        )
-        events.insert(0, started)
+    command = shlex.join(["fuzz", *sys.argv[1:]])
+    started, finished = interrupted_events(given["selections"], command, wall_s)
     listeners = Listeners((make() for make in sinks(given["as_json"], given["junit"])), Stop())
-    name = new_name()
-    for event in events:
-        listeners.hear(Said(name, time.time(), None, event))
+    if given["as_json"]:  # programs rely on the first event of a run
+        listeners.hear(started)
+    listeners.hear(finished)
     listeners.close()

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-import os
-
 import click
 
-from fuzzfarm.harness.jobs import confinement, permissions
+from fuzzfarm.harness.jobs import confinement
+
+HELP = "Let the code under test change any file and use the network."
 
 
 def _apply(context: click.Context, _option: click.Parameter, disabled: bool) -> None:
     if disabled:
-        before = os.environ.get(permissions.VARIABLE, "")
-        os.environ[permissions.VARIABLE] = permissions.OFF
-        context.call_on_close(lambda: os.environ.update({permissions.VARIABLE: before}))
+        context.with_resource(confinement.disabled())
     context.call_on_close(_report_attempts)
+
+
+def _is_enabled(context: click.Context, _option: click.Parameter, disabled: bool) -> bool:
+    context.call_on_close(_report_attempts)
+    return not disabled
 
 
 def _report_attempts() -> None:
@@ -27,9 +30,10 @@ def _report_attempts() -> None:
 
 
 no_sandbox = click.option(
-    "--no-sandbox",
-    is_flag=True,
-    expose_value=False,
-    callback=_apply,
-    help="Let the code under test change any file and use the network.",
+    "--no-sandbox", is_flag=True, expose_value=False, callback=_apply, help=HELP
 )
+"""The option for a command that does not look at it: it disables the sandbox by itself."""
+sandbox_argument = click.option(
+    "--no-sandbox", "sandbox", is_flag=True, callback=_is_enabled, help=HELP
+)
+"""The option for a command that builds a run request: it only passes the argument `sandbox`."""

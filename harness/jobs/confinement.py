@@ -9,6 +9,7 @@ import contextlib
 import functools
 import os
 import pathlib
+from collections.abc import Iterator
 
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.protocol import last_input
@@ -53,6 +54,17 @@ class _Command:
 
 
 _command = functools.cache(_Command)
+
+
+@contextlib.contextmanager
+def disabled() -> Iterator[None]:
+    """Disable the sandbox inside the block, for this process and the commands that it starts."""
+    before = os.environ.get(permissions.VARIABLE, "")
+    os.environ[permissions.VARIABLE] = permissions.OFF
+    try:
+        yield
+    finally:
+        os.environ[permissions.VARIABLE] = before
 
 
 def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:

@@ -7,7 +7,7 @@ import sys
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.commands.run import _seed
+from fuzzfarm.harness.runs.planning import seed_of
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, places_of_code
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
@@ -63,4 +63,4 @@ def test_the_seed_decides_the_examples_on_a_build_server_too(tmp_path):
 
 
 def test_a_run_without_a_seed_has_a_new_one():
-    assert len({_seed(None) for _ in range(10)}) > 1
+    assert len({seed_of(None) for _ in range(10)}) > 1

@@ -17,9 +17,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-EXCEPTIONS: dict[tuple[str, str], str] = {
-    ("few_parameters", "harness/commands/run.py"): "click gives one parameter for each option",
-}
+EXCEPTIONS: dict[tuple[str, str], str] = {}
 """(rule, path) → reason. It may only shrink: an entry that is not needed any more fails a test."""
 
 MAX_FILE_LINES = 400

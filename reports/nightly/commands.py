@@ -11,9 +11,9 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import signals
-from fuzzfarm.harness.commands.run import LARGEST
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
+from fuzzfarm.harness.runs.request import LARGEST_SCALE
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.night import play
@@ -40,8 +40,8 @@ def nightly(
     Ends with a table: thresholds beside what was measured. Exit 1 when a job failed, 3 when one did
     not run or was not measured, 130 when interrupted.
     """
-    if not 0 < scale <= LARGEST:
-        raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST}")
+    if not 0 < scale <= LARGEST_SCALE:
+        raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
     asked = settings()
     total = asked.total_minutes * scale
     try:

@@ -1,0 +1,42 @@
+"""The outputs that `fuzz run` and `fuzz gate` share: the console, JSON lines and JUnit XML."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import click
+
+from fuzzfarm.harness.runs.listeners import Sink
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.events import Said
+
+
+def sinks(
+    as_json: bool, junit: pathlib.Path | None, console: Callable[[], Sink] | None = None
+) -> list[Callable[[], Sink]]:
+    """Return the factories of the requested sinks. `console` replaces the usual console."""
+    makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or _console]
+    return makers if junit is None else [*makers, lambda: _junit(junit)]
+
+
+def _junit(path: pathlib.Path) -> Sink:
+    from fuzzfarm.harness.runs.junit import Junit
+
+    return Junit(path)
+
+
+def _console() -> Sink:
+    from fuzzfarm.harness.runs.console import Console
+
+    return Console()
+
+
+class _JsonLines:
+    def hear(self, said: Said) -> None:
+        """Print one event."""
+        from fuzzfarm.harness.runs.events import to_json
+
+        click.echo(to_json(said))

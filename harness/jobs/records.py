@@ -1,0 +1,79 @@
+"""Converts a job to JSON and back.
+
+A record names the target's module and does not contain its code. It can be restored in any process
+that sees the same files; a run on another machine starts from a `RunRequest` instead.
+"""
+
+from __future__ import annotations
+
+import json
+import pathlib
+from typing import Any
+
+from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery.registry import open_target
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.toolkit.kinds import for_check, spelled
+
+
+def to_json(job: Job) -> str:
+    """Return the job as one line of JSON."""
+    selected, environment = job.selected, job.environment
+    record = {
+        "selected": {
+            "module": selected.found.module,
+            "sys_path": selected.found.sys_path,
+            "check": selected.check_name,
+            "subject": selected.subject_name,
+            "version": selected.version,
+            "named": selected.named,
+        },
+        "environment": {
+            "python": str(environment.python),
+            "version": environment.version,
+            "created": environment.created,
+        },
+        "with_": job.with_,
+        "lane": job.lane,
+        "asked_engine": job.asked_engine,
+        "home": None if job.home is None else str(job.home),
+        "uninstrumented": job.uninstrumented,
+    }
+    return json.dumps(record)
+
+
+def from_json(text: str) -> Job:
+    """Import the target of a record and return the job.
+
+    Raise FarmError if the record is damaged, or if its target, check or subject is gone.
+    """
+    try:
+        record = json.loads(text)
+        environment = record["environment"]
+        return Job(
+            selected=_selected(record["selected"]),
+            environment=Environment(
+                pathlib.Path(environment["python"]), environment["version"], environment["created"]
+            ),
+            with_=tuple(record["with_"]),
+            lane=record["lane"],
+            asked_engine=record["asked_engine"],
+            home=None if record["home"] is None else pathlib.Path(record["home"]),
+            uninstrumented=tuple(record["uninstrumented"]),
+        )
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        cause = f"{type(error).__name__}: {one_line(error)}"
+        raise FarmError(f"the job record is damaged ({cause}): plan the job again") from error
+
+
+def _selected(record: dict[str, Any]) -> Selected:
+    found = open_target(record["module"], tuple(record["sys_path"]))
+    check_name, spelling = record["check"], record["subject"]
+    name = spelled(spelling).name
+    if check_name not in found.target.checks or name not in found.target.subjects:
+        raise FarmError(f"{found.name}:{check_name}@{name} does not exist: plan the job again")
+    check = found.target.checks[check_name]
+    subject = for_check(found.target.subject(spelling), name, check)
+    return Selected(found, check_name, check, spelling, subject, record["version"], record["named"])

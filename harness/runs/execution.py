@@ -1,0 +1,91 @@
+"""Executes a planned run in this process, for `fuzz run`, `fuzz gate` and `fuzzfarm.run`.
+
+The process must belong to the run: signals stop the run, and the sandbox's temporary folder and
+shared servers last until the process exits. Other programs use `api.run`, which starts one.
+"""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.runs.listeners import Listeners, Sink
+from fuzzfarm.harness.runs.options import Stop, new_name
+from fuzzfarm.harness.runs.planning import Plan
+from fuzzfarm.harness.runs.run_lock import in_use
+from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.targets.support.errors import FarmError
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.events import Event, Said
+
+
+def execute(plan: Plan, sinks: Sequence[Callable[[], Sink]], opening: Sequence[Event] = ()) -> int:
+    """Run the jobs, send their events to the event log and the sinks, and return the exit code.
+
+    The events in `opening` directly follow `RunStarted`.
+    """
+    stop = Stop()
+    signals.hold()
+    signals.notify(stop.request)
+    try:
+        with in_use(plan.home.run(plan.options.run)):
+            places = Places(plan.home, plan.jobs, plan.options)
+            code = _supervise(plan, places, stop, sinks, opening)
+        from fuzzfarm.targets.support import temporary_folders
+
+        temporary_folders.sweep()  # at the end, so that it does not delay the start
+        code_cache.prune()
+    except KeyboardInterrupt:  # the user insisted, and does not wait for a summary
+        return signals.INTERRUPTED
+    return code
+
+
+def _supervise(
+    plan: Plan,
+    places: Places,
+    stop: Stop,
+    sinks: Sequence[Callable[[], Sink]],
+    opening: Sequence[Event],
+) -> int:
+    """Pass the events of a run to its event log and its sinks, and return the exit code."""
+    # These imports are slow, so they happen while the workers import their subjects.
+    from fuzzfarm.harness.crashes.store import require_known
+    from fuzzfarm.harness.runs.event_log import Journal
+    from fuzzfarm.harness.runs.supervisor import Supervisor
+
+    home, _, options = plan
+    try:
+        require_known(home)
+    except FarmError:
+        places.close()
+        shutil.rmtree(home.run(options.run), ignore_errors=True)
+        raise
+    code = 0
+    with Journal(home.run(options.run)) as journal:
+        listeners = Listeners((make() for make in sinks), stop)
+        for number, said in enumerate(Supervisor(home, places, options, stop).events()):
+            first = [said._replace(event=event) for event in opening] if number == 0 else []
+            for one in (said, *first):
+                journal.hear(one)
+                listeners.hear(one)
+            stop.error = journal.error
+            code = getattr(said.event, "exit_code", code)
+    listeners.close()
+    return code
+
+
+def interrupted_events(selections: Sequence[str], command: str, wall_s: float) -> tuple[Said, Said]:
+    """Return the first and the last event of a run that was interrupted while it was planned."""
+    from fuzzfarm.harness.runs.events import RunFinished, RunStarted, Said
+
+    started = RunStarted(
+        tuple(selections), jobs=(), budget_s=0.0, seed=0, parallel=0, command=command
+    )
+    finished = RunFinished("interrupted", signals.INTERRUPTED, (), (), (), round(wall_s, 3))
+    name, now_s = new_name(), time.time()
+    return Said(name, now_s, None, started), Said(name, now_s, None, finished)

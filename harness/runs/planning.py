@@ -1,0 +1,125 @@
+"""Turns a run request into the jobs and options of a run."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import pathlib
+import secrets
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
+from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.patterns import is_path, names_in, with_fault
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Suite
+
+DEFAULT_S: Final = 60.0
+
+
+class Plan(NamedTuple):
+    """A run that is ready to be executed."""
+
+    home: Home
+    jobs: Sequence[Job]
+    options: Options
+
+
+@contextlib.contextmanager
+def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> Iterator[Plan]:
+    """Provide the plan of a request. Its sandbox setting applies until the block ends.
+
+    `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
+    left out and for each server that will be written to. Raise FarmError if nothing can run.
+    """
+    with contextlib.nullcontext() if request.sandbox else confinement.disabled():
+        yield _plan(request, command, warn)
+
+
+def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
+    selections = selected(tuple(request.selections), tuple(map(os.fspath, request.pytest)))
+    parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
+    seeds = tuple(map(pathlib.Path, request.seeds))
+    for folder in seeds:
+        if not folder.is_dir():
+            raise FarmError(f"--seeds {folder}: not a folder; name one that holds seed inputs")
+    home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
+    if request.fault is not None:
+        selections = tuple(with_fault(text, request.fault) for text in selections)
+    registry = discover(names=names_in(selections))
+    # Several workers on one check would share a fixed number of executions by chance.
+    lanes = parallel if request.executions is None else 1
+    jobs, missing = make_jobs(selections, registry, home, request.pins, lanes, request.engine)
+    for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
+        warn(f"left out: {line}")
+    _require_consent(jobs, request.consent, warn)
+    suites_only = all(isinstance(job.selected.check, Suite) for job in jobs)
+    ends_by_itself = request.executions is not None or suites_only
+    options = Options(
+        run=new_name(),
+        selections=selections,
+        budget_s=request.budget_s or (ENDLESS_S if ends_by_itself else DEFAULT_S),
+        seed=seed_of(request.seed),
+        parallel=parallel,
+        command=command,
+        seeds=seeds,
+        elsewhere=request.home is not None,
+        scale=float(request.scale),
+        executions=request.executions,
+        fail_on=tuple(request.fail_on),
+    )
+    return Plan(home, jobs, options)
+
+
+def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the given selections, or else all targets and tests of the project.
+
+    A test file becomes the selection of its suite.
+    """
+    if not selections and not suites:
+        selections = own_targets(discover())
+        suites = own_tests()
+    if not selections and not suites:
+        raise FarmError(
+            "nothing is selected, and this project has no targets: name one of the farm's, e.g. "
+            "fuzz run resp, or your own Hypothesis tests: fuzz run tests/test_x.py; fuzz new NAME "
+            "writes a target"
+        )
+    return tuple(
+        f"pytest:tests@suite://{text}" if text in suites or is_path(text) else text
+        for text in (*selections, *suites)
+    )
+
+
+def seed_of(given: int | str | None) -> int:
+    """Return a small number as it is, the hash of anything else, and a random seed for None."""
+    if given is None:
+        return secrets.randbits(31)
+    text = str(given)
+    if text.isdecimal() and len(text) < 10:
+        return int(text)
+    return int.from_bytes(hashlib.sha256(text.encode()).digest()[:4], "little") >> 1
+
+
+def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], None]) -> None:
+    """Report what the run does to the user's servers. Raise FarmError if that is not allowed."""
+    for job in {job.selected.subject_name: job for job in jobs}.values():
+        name, subject = job.selected.subject_name, job.selected.subject
+        if not subject.changes:
+            continue
+        target = job.selected.found.name
+        known = attached_servers.at(name.partition("://")[2], target) is not None
+        if not (consent or known):
+            raise FarmError(
+                f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
+                f"server in pyproject.toml: [{attached_servers.TABLE}.NAME]"
+            )
+        warn(f"{target}@{name}: this run {subject.changes}")

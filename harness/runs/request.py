@@ -1,0 +1,182 @@
+"""A request for a run as plain data, which can be stored or sent to another machine as JSON."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import reprlib
+import shlex
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.support.errors import FarmError, one_line
+
+CRASH_KINDS: Final = ("new", "regressed", "known")
+LARGEST_SCALE: Final = 100
+"""Size of the largest scenarios, relative to the usual ones."""
+LEAST_S: Final = 3.0
+"""The shortest budget. A shorter one would end before a worker has imported its subject."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class RunRequest:
+    """The options of `fuzz run`, except for those that choose its output.
+
+    The constructor raises FarmError for an invalid value. It stores lists as tuples and paths as
+    strings. Selections and paths are only resolved when the run starts, in its working directory.
+    """
+
+    selections: Sequence[str] = ()
+    """Checks to run. Without these and `pytest`, all targets and tests of the project run."""
+    pytest: Sequence[str | os.PathLike[str]] = ()
+    """Hypothesis tests, each as a path or `PATH::NAME`, optionally followed by pytest options."""
+    minutes: float | None = None
+    seconds: float | None = None
+    executions: int | None = None
+    """Number of executions after which each check stops."""
+    scale: float = 1.0
+    jobs: int | None = None
+    """Number of workers at a time. The default is the number of cores."""
+    engine: str | None = None
+    seed: int | str | None = None
+    fault: str | None = None
+    """Name of a bug to inject into the reference subject."""
+    pins: Sequence[str] = ()
+    """Requirements to install with the subject, as with `--with`."""
+    seeds: Sequence[str | os.PathLike[str]] = ()
+    """Folders of additional seed inputs."""
+    home: str | os.PathLike[str] | None = None
+    """The state directory. The default is `$FUZZ_HOME`, or else `.fuzz`."""
+    consent: bool = False
+    """Whether the run may write to a server that the user started, as with `--yes`."""
+    fail_on: Sequence[str] = ("new", "regressed")
+    """Kinds of crashes that result in exit code 1. It may be empty."""
+    sandbox: bool = True
+    """Whether the sandbox applies. If it does, `$FUZZ_SANDBOX` chooses its mode."""
+
+    def __post_init__(self) -> None:
+        for field in dataclasses.fields(self):
+            value = getattr(self, field.name)
+            if value is not None or field.default is not None:
+                object.__setattr__(self, field.name, _normalized(field.name, value))
+        self._check_ranges()
+
+    @classmethod
+    def from_dict(cls, record: Mapping[str, Any]) -> RunRequest:
+        """Return the request with these fields. Raise FarmError for an unknown key."""
+        if not isinstance(record, Mapping):
+            raise FarmError(
+                f'{reprlib.repr(record)} is not a run request: give e.g. {{"selections": ["resp"]}}'
+            )
+        for key in record:
+            if key not in _FIELDS:
+                raise FarmError(
+                    f"run request: unknown key {reprlib.repr(key)}: use {', '.join(_FIELDS)}"
+                )
+        return cls(**record)
+
+    @classmethod
+    def from_json(cls, text: str | bytes) -> RunRequest:
+        """Return the request in a JSON object. Raise FarmError if the text is anything else."""
+        try:
+            record = json.loads(text)
+        except (ValueError, RecursionError) as error:
+            raise FarmError(f"run request: {one_line(error)}: give a JSON object") from error
+        return cls.from_dict(record)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return all fields as values of JSON."""
+        values = {name: getattr(self, name) for name in _FIELDS}
+        return {name: list(it) if isinstance(it, tuple) else it for name, it in values.items()}
+
+    def to_json(self) -> str:
+        """Return the request as one line of JSON."""
+        return json.dumps(self.to_dict())
+
+    @property
+    def budget_s(self) -> float | None:
+        """The requested budget in seconds, or None if the request has none."""
+        if self.minutes is not None:
+            return self.minutes * 60.0
+        return None if self.seconds is None else float(self.seconds)
+
+    def command_line(self) -> str:
+        """Return the shell command that starts the same run."""
+        words = ["fuzz", "run", *self.selections]
+        for field in dataclasses.fields(self):
+            value, option = getattr(self, field.name), _FIELDS[field.name][0]
+            if not option or value == field.default:
+                continue
+            if field.name == "fail_on":
+                words += [option, ",".join(value) or "nothing"]
+            elif isinstance(value, bool):
+                words.append(option)
+            else:
+                for item in value if isinstance(value, tuple) else (value,):
+                    words += [option, str(item)]
+        return shlex.join(words)
+
+    def _check_ranges(self) -> None:
+        if not 0 < self.scale <= LARGEST_SCALE:
+            raise FarmError(
+                f"--scale {self.scale:g}: give a number above 0, at most {LARGEST_SCALE}"
+            )
+        if self.executions is not None and self.executions < 1:
+            raise FarmError(f"--executions {self.executions}: give a number from 1 up")
+        if self.minutes is not None and self.seconds is not None:
+            raise FarmError("--minutes and --seconds are both given: give one")
+        if self.budget_s is not None and not LEAST_S <= self.budget_s < float("inf"):
+            unit = "seconds" if self.minutes is None else "minutes"
+            given = getattr(self, unit)
+            typed = getattr(given, "text", given)  # a time from the command line keeps its spelling
+            raise FarmError(
+                f"--{unit} {typed}: a budget must be at least {LEAST_S:g} seconds, e.g. --minutes 5"
+            )
+        if self.jobs is not None and self.jobs < 1:
+            raise FarmError(f"--jobs {self.jobs}: give a number of workers from 1 up")
+        if not set(self.fail_on) <= set(CRASH_KINDS):
+            raise FarmError(
+                f"run request: fail_on is {reprlib.repr(list(self.fail_on))}: give a list with any "
+                f"of {', '.join(CRASH_KINDS)}, or an empty list to ignore all crashes"
+            )
+
+
+_PATH: Final = (str, os.PathLike)
+_NUMBER: Final = (int, float)
+_FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
+    "selections": ("", (str,), "a list of strings"),
+    "pytest": ("--pytest", _PATH, "a list of paths"),
+    "minutes": ("--minutes", _NUMBER, "a number"),
+    "seconds": ("--seconds", _NUMBER, "a number"),
+    "executions": ("--executions", (int,), "a whole number"),
+    "scale": ("--scale", _NUMBER, "a number"),
+    "jobs": ("--jobs", (int,), "a whole number"),
+    "engine": ("--engine", (str,), "a string"),
+    "seed": ("--seed", (int, str), "a whole number or a string"),
+    "fault": ("--fault", (str,), "a string"),
+    "pins": ("--with", (str,), "a list of strings"),
+    "seeds": ("--seeds", _PATH, "a list of paths"),
+    "home": ("--home", _PATH, "a path"),
+    "consent": ("--yes", (bool,), "true or false"),
+    "fail_on": ("--fail-on", (str,), "a list of strings"),
+    "sandbox": ("--no-sandbox", (bool,), "true or false"),
+}
+"""For each field: its option, the types of its value or of its items, and their description."""
+_LISTS: Final = frozenset({"selections", "pytest", "pins", "seeds", "fail_on"})
+
+
+def _normalized(name: str, value: Any) -> Any:
+    """Return the value as the field stores it. Raise FarmError if it has the wrong type."""
+    _, types, description = _FIELDS[name]
+    is_list = isinstance(value, list | tuple)
+    items = list(value) if is_list else [value]
+    # A bool is an int to Python, but `"jobs": true` is a mistake.
+    fit = (isinstance(it, types) and isinstance(it, bool) == (bool in types) for it in items)
+    if is_list != (name in _LISTS) or not all(fit):
+        shown = " ".join(reprlib.repr(value).split())
+        raise FarmError(f"run request: {name} is {shown}: give {description}")
+    items = [os.fsdecode(it) if isinstance(it, os.PathLike) else it for it in items]
+    if any(isinstance(it, str) and "\0" in it for it in items):
+        raise FarmError(f"run request: {name} contains a NUL character: remove it")
+    return tuple(items) if is_list else items[0]

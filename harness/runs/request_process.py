@@ -1,0 +1,134 @@
+"""The process that executes one request for `api.run`. It starts the same way as `fuzz run`.
+
+Its arguments are two descriptors. The socket delivers the request as a line of JSON, and its end
+stops the run. The file receives a line of JSON for each event, and then one for an error, if any.
+Most imports are inside functions, so that the first worker starts before them.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+
+from fuzzfarm.harness import early_start, signals
+
+TYPE_CHECKING = False  # importing `typing` would delay the first worker
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.events import Said
+    from fuzzfarm.harness.runs.request import RunRequest
+
+CALLER_CHECK_MS = 200
+"""Interval between two checks that the caller is still alive."""
+
+
+class _Output:
+    """The file that the caller reads. Unlike a pipe, it never blocks when the caller is slow."""
+
+    def __init__(self, descriptor: int) -> None:
+        self._descriptor = descriptor
+
+    def hear(self, said: Said) -> None:
+        """Write one event."""
+        from fuzzfarm.harness.runs.events import to_json
+
+        self.write(to_json(said))
+
+    def write(self, line: str) -> None:
+        """Write one line."""
+        data = f"{line}\n".encode()
+        while data:
+            data = data[os.write(self._descriptor, data) :]
+
+
+def main() -> int:
+    """Execute the request and return the exit code of its run."""
+    control, output = map(int, sys.argv[1:])
+    for descriptor in (control, output):
+        os.set_inheritable(descriptor, False)  # the code under test must not write events
+    return signals.run(lambda: _serve(control, _Output(output)), held=True)
+
+
+def _serve(control: int, output: _Output) -> int:
+    try:
+        early_start.begin()
+        from fuzzfarm.harness.workers import startup
+
+        startup.begin()
+        from fuzzfarm.targets.support import masking, output_streams
+
+        with output_streams.guarded():
+            masking.begin()
+            return _execute(_receive(control), output)
+    except Exception as error:  # the caller raises it again
+        return _report(error, output)
+    finally:
+        early_start.end()
+
+
+def _receive(control: int) -> RunRequest:
+    """Read the request, and then watch the caller in a thread."""
+    import threading
+
+    from fuzzfarm.harness.runs.request import RunRequest
+
+    with open(control, "rb", closefd=False) as file:
+        request = RunRequest.from_json(file.readline())
+    threading.Thread(target=_await_stop, args=(control, os.getppid()), daemon=True).start()
+    return request
+
+
+def _await_stop(control: int, caller: int) -> None:
+    """Interrupt the main thread once the caller has asked for that or has died.
+
+    PR_SET_PDEATHSIG would also fire when only the thread that started this process ends. The socket
+    is not enough either, because a fork of the caller keeps it open.
+    """
+    import select
+    import signal
+    import threading
+
+    poller = select.poll()
+    poller.register(control, select.POLLIN)
+    while os.getppid() == caller and not poller.poll(CALLER_CHECK_MS):
+        pass
+    signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
+
+
+def _execute(request: RunRequest, output: _Output) -> int:
+    from fuzzfarm.harness.runs.execution import execute, interrupted_events
+    from fuzzfarm.harness.runs.planning import planned
+
+    began_s, command = time.monotonic(), request.command_line()
+    warnings: list[str] = []
+    try:
+        signals.release()
+        with planned(request, command, warnings.append) as plan:
+            from fuzzfarm.harness.runs.events import Noticed
+
+            return execute(plan, [lambda: output], [Noticed(line) for line in warnings])
+    except KeyboardInterrupt:
+        signals.hold()
+        for said in interrupted_events(request.selections, command, time.monotonic() - began_s):
+            output.hear(said)
+        return signals.INTERRUPTED
+
+
+def _report(error: Exception, output: _Output) -> int:
+    """Write the masked message that `fuzz run` would print, and return its exit code."""
+    import json
+    import traceback
+
+    from fuzzfarm.harness.exit_status import BROKEN, mishap
+    from fuzzfarm.targets.support import masking
+    from fuzzfarm.targets.support.errors import FarmError
+
+    signals.hold()
+    if isinstance(error, FarmError):
+        message, code = " ".join(str(error).split()), error.exit_code
+    elif message := mishap(error):
+        code = FarmError.exit_code
+    else:
+        message, code = "".join(traceback.format_exception(error)), BROKEN
+    output.write(json.dumps({"error": masking.mask(message), "exit_code": code}))
+    return code
