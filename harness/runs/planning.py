@@ -45,7 +45,7 @@ def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
 
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
-    selections = selected(tuple(request.selections), tuple(map(os.fspath, request.pytest)))
+    selections = selected(tuple(request.selections), tuple(map(str, request.pytest)))
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
     seeds = tuple(map(pathlib.Path, request.seeds))
     for folder in seeds:
