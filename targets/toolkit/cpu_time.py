@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from types import FrameType
 from typing import Final
 
+from fuzzfarm.targets.support.moved import original_name
 from fuzzfarm.targets.toolkit import resource
 
 Run = Callable[[bytes], object]
@@ -82,7 +83,7 @@ def hottest(run: Run, data: bytes) -> str:
     with contextlib.suppress(_Capped), _alarm(look, LOOK_S):
         for _ in range(LOOKS):
             run(data)
-    place = _deepest(stacks)
+    place = original_name(_deepest(stacks))  # moving a module must not change a crash ID
     return f", in {place}" if place else ""
 
 

@@ -7,8 +7,9 @@ import random
 import pytest
 from sqlparse import tokens
 
-from fuzzfarm.targets.sql import phrases, scan
+from fuzzfarm.targets.sql import digests, phrases, scan
 from fuzzfarm.targets.sql.reference import LABEL_BYTES, Normalizer
+from fuzzfarm.targets.toolkit.cpu_time import hottest
 
 DIGESTS = {
     "SELECT 1 /* abc": "SELECT ?",
@@ -65,3 +66,10 @@ def test_labels_are_cut_between_letters(text: str) -> None:
     label = Normalizer().label(text)
     assert len(label.encode("utf-8")) <= LABEL_BYTES
     assert label == text if len(text.encode()) <= LABEL_BYTES else label.endswith("...")
+
+
+def test_a_slow_proxy_digest_is_named_by_its_original_module() -> None:
+    """The name is part of the crash ID, so it must not follow the module's location."""
+    text = "SELECT " + "name, " * 100_000
+    place = hottest(lambda _data: digests.digest(text), b"")
+    assert place == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"
