@@ -15,6 +15,7 @@ __all__ = [
     "MissingError",
     "Permissions",
     "Property",
+    "RunRequest",
     "ServerGoneError",
     "Subject",
     "Suite",
@@ -22,6 +23,7 @@ __all__ = [
     "Violation",
     "Wire",
     "check_contract",
+    "run",
 ]
 
 _EXPORTS = {
@@ -35,6 +37,7 @@ _EXPORTS = {
     "MissingError": "fuzzfarm.targets.support.errors",
     "Permissions": "fuzzfarm.targets.toolkit.permissions",
     "Property": "fuzzfarm.targets.toolkit.kinds",
+    "RunRequest": "fuzzfarm.harness.runs.request",
     "ServerGoneError": "fuzzfarm.targets.support.errors",
     "Subject": "fuzzfarm.targets.toolkit.kinds",
     "Suite": "fuzzfarm.targets.toolkit.kinds",
@@ -42,11 +45,14 @@ _EXPORTS = {
     "Violation": "fuzzfarm.targets.toolkit.oracles",
     "Wire": "fuzzfarm.targets.toolkit.kinds",
     "check_contract": "fuzzfarm.targets.discovery.contract_check",
+    "run": "fuzzfarm.harness.runs.api",
 }
 """Public name → the module that defines it. `fuzz gate` and `triage export` read this table."""
 
 TYPE_CHECKING = False  # importing `typing` would delay every process
 if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.api import run
+    from fuzzfarm.harness.runs.request import RunRequest
     from fuzzfarm.targets.discovery.contract_check import check_contract
     from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
     from fuzzfarm.targets.toolkit.drawing import Draw

@@ -20,7 +20,6 @@ from fuzzfarm.targets.discovery.patterns import is_path, names_in, with_fault
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Suite
 
 DEFAULT_S: Final = 60.0
 
@@ -61,7 +60,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
     _require_consent(jobs, request.consent, warn)
-    suites_only = all(isinstance(job.selected.check, Suite) for job in jobs)
+    suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     ends_by_itself = request.executions is not None or suites_only
     options = Options(
         run=new_name(),

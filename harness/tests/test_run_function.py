@@ -18,8 +18,8 @@ from typing import Any, TypeVar
 
 import pytest
 
+from fuzzfarm import RunRequest, run
 from fuzzfarm.harness.exit_status import Broke
-from fuzzfarm.harness.runs.api import RunRequest, run
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
     ROOT,

@@ -12,7 +12,6 @@ from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.kinds import Reference
 from fuzzfarm.targets.toolkit.world.process import python_variables
 
 _READ_BYTES: Final = 1 << 16
@@ -22,9 +21,7 @@ class Source:
     """An endless row of dialogs, each as `dialogs.read` takes it, from a process that ends with
     this one."""
 
-    def __init__(
-        self, graph: Reference, seed: int, most_bytes: int, farm: Sequence[str] = ()
-    ) -> None:
+    def __init__(self, graph: str, seed: int, most_bytes: int, farm: Sequence[str] = ()) -> None:
         """`graph(session)` connects requests of boofuzz; no dialog sends more than `most_bytes`.
 
         `farm`: the interpreter that has boofuzz, and folders to import from, where that is not this
