@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import pytest
 from click.testing import CliRunner, Result
 
+from fuzzfarm import check_contract
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
 from fuzzfarm.harness.tests.farm import places_of_code
@@ -73,16 +74,32 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
     passes("ruff", "check", "--no-cache")
 
 
-def test_a_target_of_old_goes_on(tmp_path: pathlib.Path) -> None:
-    """Once, the same files were written with the rooms as packages of their own."""
+@pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
+def test_a_target_of_old_goes_on(tmp_path: pathlib.Path, package: str) -> None:
+    """Earlier versions wrote the same files with other imports."""
     new("cron")
+    old_imports = {
+        "fuzzfarm import Fuzz": f"{package}.kinds import Fuzz",
+        "fuzzfarm import Violation": f"{package}.oracles import Violation",
+    }
     for file in tmp_path.rglob("*.py"):
         text = file.read_text(encoding="utf-8")
-        file.write_text(text.replace("from fuzzfarm.targets", "from targets"), encoding="utf-8")
-    assert "from targets.kinds import" in (tmp_path / "fuzz_targets/cron/__init__.py").read_text()
+        for current, old in old_imports.items():
+            text = text.replace(current, old)
+        file.write_text(text, encoding="utf-8")
+    assert f"from {package}.kinds" in (tmp_path / "fuzz_targets/cron/__init__.py").read_text()
     (cron,) = selection.select(["cron"], registry.discover(tmp_path))
     assert contract.problems(cron.found) == []
     passes("pytest", "-q", "-p", "no:cacheprovider")
+
+
+def test_a_broken_contract_fails_with_its_problems(tmp_path: pathlib.Path) -> None:
+    new("cron")
+    (tmp_path / "fuzz_targets/cron/parse.py").write_text("", encoding="utf-8")
+    with pytest.raises(AssertionError, match="parse has no 'check'"):
+        check_contract("cron")
+    with pytest.raises(FarmError, match="corn"):
+        check_contract("corn", tmp_path)
 
 
 def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> None:

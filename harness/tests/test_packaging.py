@@ -5,15 +5,19 @@ from __future__ import annotations
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
+import venv
 import zipfile
 
 import pytest
 import uv
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+
+from fuzzfarm.harness.tests.test_tidy import paths
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ROOMS = {"targets", "corpus", "harness", "triage", "reports"}
@@ -22,19 +26,35 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["
 BUILD_DEADLINE_S = 120
 
 
-@pytest.fixture(scope="module", params=["from the checkout", "from its source distribution"])
-def wheel(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A wheel, really built: as an install from git does it, or as a package index gets it."""
-    folder = tmp_path_factory.mktemp("wheel")
-    from_here = ["--python", sys.executable, "--out-dir", str(folder), str(ROOT)]
-    directly = ["--wheel"] if request.param == "from the checkout" else []
-    built = subprocess.run(
-        [uv.find_uv_bin(), "build", *directly, *from_here],
+def unzipped(folder: pathlib.Path, *, links_as_text: bool) -> pathlib.Path:
+    """Copy the source as a zip unpacks it: each link is a small text file, or is missing."""
+    for path in paths(ROOT):
+        copy = folder / path.relative_to(ROOT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, copy)
+    for room in ROOMS if links_as_text else ():
+        (folder / "fuzzfarm" / room).write_text(f"../{room}", encoding="utf-8")
+    return folder
+
+
+def run_uv(*arguments: str | pathlib.Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [uv.find_uv_bin(), *arguments, "--python", sys.executable],
         capture_output=True,
         check=False,
         text=True,
         timeout=BUILD_DEADLINE_S,
     )
+
+
+@pytest.fixture(scope="module", params=["checkout", "sdist", "zip", "zip without links"])
+def wheel(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    """Build a wheel from each form in which users get the source."""
+    folder, source = tmp_path_factory.mktemp("wheel"), ROOT
+    if request.param.startswith("zip"):
+        source = unzipped(tmp_path_factory.mktemp("source"), links_as_text=request.param == "zip")
+    directly = [] if request.param == "sdist" else ["--wheel"]
+    built = run_uv("build", *directly, "--out-dir", folder, source)
     assert built.returncode == 0, built.stderr
     (found,) = folder.glob("*.whl")
     return found
@@ -50,7 +70,7 @@ def test_wheel_holds_the_rooms_and_nothing_else(wheel: pathlib.Path) -> None:
     tops = {name.split("/")[0] for name in names(wheel)}
     assert {top for top in tops if not top.endswith(".dist-info")} == {"fuzzfarm"}
     inside = {name.split("/")[1] for name in names(wheel) if name.startswith("fuzzfarm/")}
-    assert inside == {"__init__.py", *ROOMS}
+    assert inside == {"__init__.py", "py.typed", *ROOMS}
     assert [name for name in names(wheel) if "/tests/" in name or ".fuzz" in name] == []
 
 
@@ -103,6 +123,39 @@ def test_an_installed_wheel_lists_its_targets(wheel: pathlib.Path, tmp_path: pat
     where, *targets = listed.stdout.splitlines()
     assert where == str(installed / "fuzzfarm" / "__init__.py")
     assert any(re.search(r"\bresp\b", line) for line in targets)
+
+
+def test_a_build_that_cannot_work_fails_with_the_reason(tmp_path: pathlib.Path) -> None:
+    """An editable install needs the links, and every build needs all top-level packages."""
+    source = unzipped(tmp_path / "source", links_as_text=True)
+    editable = run_uv("pip", "install", "--no-deps", "--target", tmp_path / "to", "-e", source)
+    assert editable.returncode != 0
+    assert "lacks the symbolic links fuzzfarm/corpus" in " ".join(editable.stderr.split())
+    shutil.rmtree(source / "triage")
+    built = run_uv("build", "--wheel", source)
+    assert built.returncode != 0
+    assert "lacks triage/__init__.py" in " ".join(built.stderr.split())
+
+
+@pytest.mark.parametrize("wheel", ["checkout"], indirect=True)
+def test_mypy_sees_the_types_of_a_wheel(wheel: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    """A user's mypy accepts the public names, checks their use, and rejects unknown ones."""
+    venv.create(tmp_path / "env")
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(next(tmp_path.glob("env/lib/*/site-packages")))
+    code = "from fuzzfarm import Violation\nViolation(3)\nfrom fuzzfarm import Targte\n"
+    options = ["--strict", "--python-executable", str(tmp_path / "env/bin/python")]
+    checked = subprocess.run(
+        [sys.executable, "-m", "mypy", *options, "-c", code],
+        cwd=tmp_path,
+        env={},
+        capture_output=True,
+        check=False,
+        text=True,
+        timeout=BUILD_DEADLINE_S,
+    )
+    errors = re.findall(r":(\d+): error: .*\[(.+)\]", checked.stdout)
+    assert sorted(errors) == [("2", "arg-type"), ("3", "attr-defined")], checked.stdout
 
 
 def locked() -> list[tuple[Requirement, int]]:

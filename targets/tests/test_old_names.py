@@ -1,4 +1,4 @@
-"""Old names of the rooms: ours where nobody else has them, and always those of whoever has."""
+"""Old imports give the current modules, and never hide a package of the user."""
 
 import os
 import pathlib
@@ -7,17 +7,17 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support import moved, old_names
 
-ROOT = pathlib.Path(old_names.__file__).parents[2]
+ROOT = pathlib.Path(old_names.__file__).parents[3]
 SERVE = "from fuzzfarm.targets.support import old_names; old_names.serve()\n"
 
 
-def run(folder: pathlib.Path, code: str, *before: pathlib.Path) -> str:
+def run(folder: pathlib.Path, code: str, *before: pathlib.Path, setup: str = SERVE) -> str:
     """What a program prints that runs in this folder, which is on its path behind others."""
     path = os.pathsep.join(map(str, (*before, folder)))
     done = subprocess.run(
-        [sys.executable, "-P", "-c", SERVE + code],
+        [sys.executable, "-P", "-c", setup + code],
         cwd=folder,
         env={"PYTHONPATH": path, "PATH": ""},
         capture_output=True,
@@ -82,3 +82,103 @@ except ModuleNotFoundError as error:
     print(error)
 """
     assert run(tmp_path, code, farm) == "No module named 'targets.nothing'"
+
+
+DOCUMENTED = """
+import fuzzfarm.targets.kinds
+import fuzzfarm.targets.grammar
+from fuzzfarm.targets import contract, registry, selection
+from fuzzfarm.targets import busy, drawing, errors, faults, growth, hypotheses, landmarks, remarks
+from fuzzfarm.targets.errors import FarmError, MissingError, ServerGoneError
+from fuzzfarm.targets.functions import CHECKS
+from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.grammar import Grammar
+from fuzzfarm.targets.kinds import Fuzz, Inputs, Machine, Property, Subject, Suite, Target, Wire
+from fuzzfarm.targets.kv.own import Own, Store
+from fuzzfarm.targets.oracles import Violation
+from fuzzfarm.targets.permissions import Permissions
+from fuzzfarm.targets.registry import load
+from fuzzfarm.targets.wire.server import Server
+from fuzzfarm.targets.world import apart, real
+from fuzzfarm.targets.world.apart import ApartWorld
+from fuzzfarm.targets.world.hosts import World
+from fuzzfarm.targets.world.real import RealWorld
+"""
+"""The imports that earlier documents and templates showed. Never remove a line."""
+
+
+@pytest.mark.parametrize("prefixed", [True, False])
+def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, prefixed: bool) -> None:
+    """Each gives the current module, and no file runs twice."""
+    imports = DOCUMENTED if prefixed else SERVE + DOCUMENTED.replace("fuzzfarm.", "")
+    code = f"""{imports}
+import fuzzfarm, importlib, sys
+assert Violation is fuzzfarm.Violation is load("fuzzfarm.targets.oracles:Violation")
+for old, current in {moved.MOVED}.items():
+    module = importlib.import_module("fuzzfarm.targets." + old)
+    assert module.__name__ == module.__spec__.name == "fuzzfarm.targets." + current
+ours = {{module for name, module in sys.modules.items() if "targets" in name.split(".")}}
+print(len(ours) - len({{module.__file__ for module in ours}}))
+"""
+    assert run(tmp_path, code, farm, setup="") == "0"
+
+
+def test_an_old_name_runs_as_a_program() -> None:
+    """`python -m` reaches the program, which reports the graph that it cannot load."""
+    command = [sys.executable, "-m", "fuzzfarm.targets.wire", "no_such_graph:define", "1", "64"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    assert '"refused"' in done.stdout, done.stderr
+
+
+PLUGIN = "fuzzfarm.targets.discovery.pytest_plugin"
+TABLE = "[tool.fuzzfarm]\n"
+
+
+@pytest.mark.parametrize(
+    ("settings", "options", "served"),
+    [
+        (TABLE, [], True),
+        ('[project.entry-points."fuzzfarm.targets"]\nmine = "mine"\n', [], True),
+        ('[project]\ndependencies = ["fuzzfarm"]\n', [], False),
+        ("[tool.fuzzfarm", [], False),
+        ("tool = 3  # fuzzfarm", [], False),
+        (None, [], False),
+        (None, ["-p", PLUGIN], True),
+        (TABLE, ["-p", "fuzzfarm.targets.pytest_plugin"], True),
+    ],
+)
+def test_the_plugin_acts_only_in_a_project_of_the_farm(
+    tmp_path: pathlib.Path, settings: str | None, options: list[str], served: bool
+) -> None:
+    """It decides before conftest.py is imported, also for a project below the working directory."""
+    tests = tmp_path / "project" / "tests"
+    tests.mkdir(parents=True)
+    (tests / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
+    if settings is not None:
+        (tests.parent / "pyproject.toml").write_text(settings, encoding="utf-8")
+    conftest = f"""
+import importlib.util
+spec = importlib.util.find_spec("reports")
+assert (spec is not None and spec.submodule_search_locations == []) is {served}
+"""  # only an alias has no locations; an editable install also exposes the real folder
+    (tests / "conftest.py").write_text(conftest, encoding="utf-8")
+    test = """
+def test_one_module():
+    from fuzzfarm.targets.world.hosts import World
+    assert World.__module__ == "fuzzfarm.targets.toolkit.world.hosts"
+"""
+    (tests / "test_mine.py").write_text(test, encoding="utf-8")
+    arguments = ["-q", *options, "project/tests/test_mine.py::test_one_module"]
+    code = f"import pytest; raise SystemExit(pytest.main({arguments}))"
+    assert "1 passed" in run(tmp_path, code, setup="")
+
+
+def test_a_finder_ahead_of_ours_imports_nothing_twice(tmp_path: pathlib.Path) -> None:
+    """pytest puts a finder first that searches the folders of packages, as PathFinder does."""
+    code = """
+import importlib.machinery, sys, fuzzfarm.targets
+sys.meta_path.insert(0, importlib.machinery.PathFinder)
+from fuzzfarm.targets.world.hosts import World
+print(World.__module__)
+"""
+    assert run(tmp_path, code, ROOT, setup="") == "fuzzfarm.targets.toolkit.world.hosts"

@@ -18,7 +18,41 @@ class Split:
     init: str = ""
 
 
+_SPELLINGS = {
+    "public": ("from fuzzfarm import Violation", "Violation"),
+    "public_renamed": ("from fuzzfarm import Violation as Broken", "Broken"),
+    "public_dotted": ("import fuzzfarm", "fuzzfarm.Violation"),
+    "public_alias": ("import fuzzfarm as farm", "farm.Violation"),
+    "old": ("from fuzzfarm.targets.oracles import Violation", "Violation"),
+    "old_module": ("from fuzzfarm.targets import oracles", "oracles.Violation"),
+    "old_dotted": ("import fuzzfarm.targets.oracles", "fuzzfarm.targets.oracles.Violation"),
+    "old_unprefixed": ("from targets.oracles import Violation", "Violation"),
+    "old_unprefixed_module": ("from targets import oracles", "oracles.Violation"),
+}
+"""Ways to import `Violation` from the farm: the statement, and the name that it then has."""
+_RAISING = """
+{top}
+
+def check(data, subject):
+    {inner}
+    raise AssertionError({name}("{told}").oracle)
+"""
+
 SPLITS = {
+    **{
+        f"{key}_{place}": Split(
+            f"{key} {place}",
+            _RAISING.format_map(
+                {"top": "", "inner": "", place: statement, "name": name, "told": f"{key} {place}"}
+            ),
+        )
+        for key, (statement, name) in _SPELLINGS.items()
+        for place in ("top", "inner")
+    },
+    "public_star": Split(
+        "star",
+        _RAISING.format(top="from fuzzfarm import *", inner="", name="Violation", told="star"),
+    ),
     "registers": Split(
         "['one']",
         """
