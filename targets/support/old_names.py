@@ -137,4 +137,4 @@ def _is_ours(spec: ModuleSpec, room: str) -> bool:
 
 def _is_farm(entry: str) -> bool:
     """Whether the rooms can be found from this entry of `sys.path`: it is the farm's checkout."""
-    return os.path.exists(f"{entry or '.'}/{_FARM}/{ROOMS[0]}")  # noqa: PTH110 - pathlib takes long to import
+    return os.path.exists(f"{entry or '.'}/{_FARM}/{ROOMS[0]}")  # noqa: PTH110 - slow pathlib

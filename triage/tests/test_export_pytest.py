@@ -125,8 +125,12 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
         ]
 
 
-def test_however_the_code_is_split(tmp_path: pathlib.Path, project: pathlib.Path) -> None:
+def test_however_the_code_is_split(
+    tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The exported test does what the check does, whatever imports what in which way."""
+    # pytest imports the checkout's folder under this name, which hides the old name.
+    monkeypatch.delitem(sys.modules, "targets", raising=False)
     registry = discover(write_splits(tmp_path / "project", SPLITS))
     tests = []
     for name in SPLITS:
