@@ -112,11 +112,11 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
     ) -> tuple[asyncio.DatagramTransport, Any]:
         """An endpoint of the host that the running code belongs to."""
         protocol, network = protocol_factory(), self._network
+        assert isinstance(network, Edge)
         outside = network.bind(protocol, local_addr, remote_addr)
         address = outside.get_extra_info("sockname")
         sock = self.new_socket(socket.SOCK_DGRAM, address[1])
         real, _ = await super().create_datagram_endpoint(lambda: _Inlet(outside), sock=sock)
-        assert isinstance(network, Edge)
         network.sockets[address] = real
         protocol.connection_made(outside)
         return outside, protocol
