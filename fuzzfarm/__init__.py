@@ -23,6 +23,7 @@ __all__ = [
     "Violation",
     "Wire",
     "check_contract",
+    "note",
     "run",
 ]
 
@@ -45,6 +46,7 @@ _EXPORTS = {
     "Violation": "fuzzfarm.targets.toolkit.oracles",
     "Wire": "fuzzfarm.targets.toolkit.kinds",
     "check_contract": "fuzzfarm.targets.discovery.contract_check",
+    "note": "fuzzfarm.targets.toolkit.notes",
     "run": "fuzzfarm.harness.runs.api",
 }
 """Public name → the module that defines it. `fuzz gate` and `triage export` read this table."""
@@ -68,6 +70,7 @@ if TYPE_CHECKING:
         Target,
         Wire,
     )
+    from fuzzfarm.targets.toolkit.notes import note
     from fuzzfarm.targets.toolkit.oracles import Violation
     from fuzzfarm.targets.toolkit.permissions import Permissions
 else:

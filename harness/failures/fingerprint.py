@@ -57,6 +57,7 @@ TITLE_MESSAGE = 80
 MAX_WORDS = 5
 """First words of a raised message that name a crash."""
 
+_VALUES = ("\n  expected:", "\n  actual:")
 _RENAMED = {"re.PatternError": "re.error"}  # 3.13 renamed the class
 _FORMER = {"Hang": "harness.failure.Hang", "Violation": "targets.oracles.Violation"}
 _DEEP_STACK = 80
@@ -351,9 +352,13 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     if failure.kind == "hang":
         message = message.partition(ENDLESS_IN)[0]
     there = f" in {qualified_place(call)}" if call else ""
+    if failure.kind == "oracle" and not _begins_with_key(failure):
+        summary = _plain(message.partition("\n")[0], also="")
+        return _shortened(summary, 2 * TITLE_MESSAGE) + there
     if failure.kind == "oracle":
         head = f"{failure.about}{there}"
-        message = message.removeprefix(failure.about).removeprefix(":").lstrip()
+        message = message.removeprefix(failure.about).removeprefix(":")
+        message = "" if message.startswith(_VALUES) else message.lstrip()
     elif failure.kind == "leak":
         head = f"leak of {failure.about}{there}"
     elif failure.kind == "hang":
@@ -362,9 +367,17 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         head = f"{_type(failure.type)}{there}"
     first = message.strip().partition("\n")[0]
     head, message = _plain(head, also=""), _plain(first[: 2 * TITLE_MESSAGE], also="")
-    if len(message) > TITLE_MESSAGE:
-        message = message[: TITLE_MESSAGE - 1] + "…"
-    return f"{head}: {message}" if message else head
+    return f"{head}: {_shortened(message, TITLE_MESSAGE)}" if message else head
+
+
+def _begins_with_key(failure: Failure) -> bool:
+    """Return whether a violation has no wording apart from its key."""
+    rest = failure.message.removeprefix(failure.about)
+    return rest[:1] in ("", ":", "\n") or not failure.message
+
+
+def _shortened(text: str, length: int) -> str:
+    return text if len(text) <= length else f"{text[: length - 1]}…"
 
 
 def _type(name: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import math
@@ -21,15 +22,16 @@ from fuzzfarm.harness.protocol import messages, outlines
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.import_time import SILENCE_S
-from fuzzfarm.harness.workers.replay import PROBE_LIMIT_S, PROGRAM, SMALLER
+from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.watchdog import SWALLOWED
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import input_sequences, notes
 
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
 
 MAX_PROGRAM = 20_000
 """Characters of a test case that are shown."""
+MAX_NOTES = 40
 
 
 class ForkReplayer(Replayer):
@@ -171,13 +173,28 @@ class ForkReplayer(Replayer):
     def _settled(self, outcome: Outcome) -> Outcome:
         """The outcome as it counts; a test case's failure begins with what the test case is."""
         outcome = self._of_both_looks(outcome)
-        program = self._folder / PROGRAM
-        if outcome.failure is None or not program.is_file():
+        story = "" if outcome.failure is None else self._program() or self._notes()
+        if outcome.failure is None or not story:
             return outcome
-        told = program.read_text(encoding="utf-8", errors="replace")[:MAX_PROGRAM]
-        told = mask(told, cut=len(told) == MAX_PROGRAM).rstrip()
-        failure = dataclasses.replace(outcome.failure, text=f"{told}\n\n{outcome.failure.text}")
+        failure = dataclasses.replace(outcome.failure, text=f"{story}\n\n{outcome.failure.text}")
         return dataclasses.replace(outcome, failure=failure)
+
+    def _program(self) -> str:
+        """Return the steps of the Hypothesis test case that ran; empty for other inputs."""
+        path = self._folder / PROGRAM
+        if not path.is_file():
+            return ""
+        text = path.read_text(encoding="utf-8", errors="replace")[:MAX_PROGRAM]
+        return mask(text, cut=len(text) == MAX_PROGRAM).rstrip()
+
+    def _notes(self) -> str:
+        """Return the last notes of the check under their heading; empty if it made none."""
+        path = self._folder / NOTES
+        if not path.is_file():
+            return ""
+        with path.open(encoding="utf-8", errors="replace") as file:
+            last = collections.deque(file, maxlen=MAX_NOTES)
+        return mask(f"{notes.HEADING}\n  " + "  ".join(last)).rstrip() if last else ""
 
     def _of_both_looks(self, outcome: Outcome) -> Outcome:
         first = self._death_within_limit

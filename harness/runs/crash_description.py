@@ -14,12 +14,14 @@ from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets.support.masking import hidden
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import input_sequences, notes
 
 MOST_LETTERS: Final = 70
 """Letters of an input, or of a line of code, that are shown."""
 MOST_LINES: Final = 12
 """Lines of a test case that are shown, the last ones."""
+MOST_DETAIL: Final = 450
+"""The number of characters that are shown of a note, or of a line of a violation."""
 MOST_CAUSES: Final = 8
 """The number of errors inside an exception group that are shown."""
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
@@ -44,7 +46,23 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         behind=_before(crash, is_bytes),
         test=_test(crash, job),
         causes=_causes(example.failure, example.own),
+        kind=crash.kind,
+        notes=tuple(map(_cut_line, notes.split(example.failure.text)[0][-MOST_LINES:])),
+        details=_details(example.failure, crash.title),
     )
+
+
+def _details(failure: Failure, title: str) -> tuple[str, ...]:
+    """Return the lines of a violation's message that its title does not show in full."""
+    if failure.kind != "oracle":
+        return ()
+    first, *rest = failure.message.splitlines()[:MOST_LINES] or [""]
+    whole = [first] if "…" in title and first not in title else []
+    return tuple(_cut_line(line.removeprefix("  ")) for line in (*whole, *rest))
+
+
+def _cut_line(line: str) -> str:
+    return line if len(line) <= MOST_DETAIL else f"{line[: MOST_DETAIL - 1]}…"
 
 
 def _test(crash: Crash, job: Job) -> str:
@@ -125,12 +143,27 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
         what.append(f"  {found.place}" + (f": {found.code}" if found.code else ""))
     if found.causes not in ((), (found.title,)):
         what += ["  in its exception group:", *(f"    {line}" for line in found.causes)]
+    what += [f"  {line}" for line in (*found.notes, *found.details)]
     if found.whose:
-        what.append(f"  a bug of {found.whose}: your installation is fine")
-    if len(found.input) == 1:
+        what.append(f"  {_attribution(found)}")
+    if found.notes:  # they show what the input stands for
+        what.append(f"  input of {size}")
+    elif len(found.input) == 1:
         what.append(f"  input of {size}: {found.input[0]}")
     elif found.input:
         what += ["  test case:", *(f"    {line}" for line in found.input if line != found.test)]
     if found.behind:
-        what += ["  behind, in the same process:", *(f"    {line}" for line in found.behind)]
+        what += [
+            "  after these inputs, in the same process:",
+            *(f"    {line}" for line in found.behind),
+        ]
     return [*what, f"  {found.replay}"]
+
+
+def _attribution(found: CrashTold) -> str:
+    """Return what the finding means for the package. Only an exception or a crash proves a bug."""
+    if found.kind == "oracle":
+        return f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
+    if found.kind in ("hang", "memory", "leak"):
+        return f"found in {found.whose}"
+    return f"a bug of {found.whose}: your installation is fine"

@@ -115,6 +115,7 @@ class CrashTold(NamedTuple):
     package that the code belongs to; empty where it is the target's own. `input` are lines: a
     literal of the bytes, or what a test case does. `behind` are inputs that have to run before it.
     `test` names the Hypothesis test that failed. `causes` are the errors in its exception groups.
+    `notes` show what the check sent, and `details` are the whole message of a violation.
     """
 
     crash: str
@@ -128,6 +129,9 @@ class CrashTold(NamedTuple):
     behind: tuple[str, ...] = ()
     test: str = ""
     causes: tuple[str, ...] = ()
+    kind: str = ""
+    notes: tuple[str, ...] = ()
+    details: tuple[str, ...] = ()
 
 
 class WorkerDied(NamedTuple):

@@ -243,7 +243,6 @@ def test_the_example_of_the_manual_runs(
 ) -> None:
     page = (ROOT / "docs" / "python-runs.md").read_text(encoding="utf-8")
     (example,) = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    monkeypatch.setattr("fuzzfarm.run", run, raising=False)
     exec(example, {})
     assert capsys.readouterr().out == "exit code 0\n"
     assert [key for key in RunRequest().to_dict() if f"`{key}`" not in page] == []

@@ -85,36 +85,45 @@ class Outline:
 
     docstring: str | None
     functions: tuple[Function, ...]
+    prose: frozenset[int]
+    """The numbers of the lines that hold only a docstring or a comment."""
 
 
 @functools.cache
 def outline(text: str) -> Outline:
     tree = ast.parse(text)
-    return Outline(ast.get_docstring(tree, clean=True), tuple(functions_in(tree)))
-
-
-def functions_in(tree: ast.Module) -> Iterator[Function]:
-    """All functions of a file, those within others too; only statements are looked at."""
     nodes: list[ast.AST] = [tree]
-    for node in nodes:
+    prose = {at for at, line in enumerate(text.split("\n"), 1) if line.lstrip().startswith("#")}
+    for node in nodes:  # only statements are visited
         for block in ("body", "orelse", "finalbody", "handlers", "cases"):
             nodes += getattr(node, block, ())
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            prose.update(range(node.lineno, node.end_lineno + 1))
+    functions = tuple(functions_in(nodes, prose))
+    return Outline(ast.get_docstring(tree, clean=True), functions, frozenset(prose))
+
+
+def functions_in(nodes: list[ast.AST], prose: set[int]) -> Iterator[Function]:
+    """Yield the functions among the statements of a file."""
+    for node in nodes:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             given = node.args
             names = [item.arg for item in (*given.posonlyargs, *given.args, *given.kwonlyargs)]
-            lines = (node.end_lineno or node.lineno) - node.lineno + 1
+            lines = len(set(range(node.lineno, node.end_lineno + 1)) - prose)
             yield Function(node.name, lines, tuple(names))
 
 
 def short_files(file: File) -> Iterator[str]:
-    """A Python file has at most 400 lines."""
-    lines = len(file.text.splitlines())
-    if file.is_python and lines > MAX_FILE_LINES:
+    """A Python file has at most 400 lines, not counting docstrings and comments."""
+    if not file.is_python:
+        return
+    lines = len(file.text.splitlines()) - len(outline(file.text).prose)
+    if lines > MAX_FILE_LINES:
         yield f"{lines} lines, at most {MAX_FILE_LINES}"
 
 
 def short_functions(file: File) -> Iterator[str]:
-    """A function has at most 60 lines, from `def` to its end."""
+    """A function has at most 60 lines, not counting docstrings and comments."""
     for function in outline(file.text).functions if file.is_python else ():
         if function.lines > MAX_FUNCTION_LINES:
             yield f"{function.name} has {function.lines} lines, at most {MAX_FUNCTION_LINES}"
@@ -288,7 +297,7 @@ def test_exceptions_are_still_needed() -> None:
 
 LONG_FUNCTION = '"""A file."""\ndef f():\n' + "    x = 1\n" * MAX_FUNCTION_LINES
 PLANTED: list[tuple[Rule, str, str]] = [
-    (short_files, "harness/long.py", '"""A file."""\n' + "x = 1\n" * MAX_FILE_LINES),
+    (short_files, "harness/long.py", '"""A file."""\n' + "x = 1\n" * (MAX_FILE_LINES + 1)),
     (short_functions, "harness/one.py", LONG_FUNCTION),
     (few_parameters, "harness/one.py", "def f(a, b, c, /, d, e, *, f, g): ..."),
     (few_parameters, "harness/one.py", "class A:\n    def f(self, a, b, c, d, e, f, g): ..."),

@@ -33,11 +33,13 @@ from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit import input_sequences, remarks, resource
+from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
 
 BROKE = 70
 PROGRAM = "program.txt"
 """What a test case of Hypothesis did, in the folder of its execution."""
+NOTES = "notes.txt"
+"""The file in that folder with the notes of a check of bytes."""
 SMALLER = "smaller"
 """File in that folder with a smaller input that shows the same leak; empty if there is none."""
 PROBE_LIMIT_S = 150.0
@@ -78,6 +80,8 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         for one in earlier:
             execute(one)
         undecided = remarks.untested_counts()
+        if case is None:
+            _record_notes(folder / NOTES)
         error = execute(data)
     if isinstance(error, FarmError):  # the input is none that the check can take
         channel.say(Refused(str(error), error.exit_code))
@@ -122,6 +126,12 @@ def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row:
     else:
         (folder / SMALLER).write_bytes(leak.smaller)
         channel.say(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
+
+
+def _record_notes(path: pathlib.Path) -> None:
+    """Write the check's notes to `path` as they come, because the process may die."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
+    notes.record_with(lambda line: os.write(fd, f"{line}\n".encode(errors="backslashreplace")))
 
 
 def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:

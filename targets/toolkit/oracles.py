@@ -1,17 +1,65 @@
-"""What a check raises when a promise is broken: an oracle's name and what it compared."""
+"""The exception that a check raises when its subject breaks a property."""
 
 from __future__ import annotations
 
+from typing import Final
+
+KEY_NOTE: Final = "Crash key: "
+"""The beginning of the line with which a traceback shows a key that differs from the message."""
+MAX_VALUE: Final = 400
+"""The number of characters of an expected or actual value that are shown."""
+_ABSENT: Final = object()
+
 
 class Violation(AssertionError):
-    """A promise was broken. `oracle` (few distinct values, no input in it) names the crash.
+    """A property does not hold.
 
-    >>> raise Violation("chunks: frames differ", "fed 3+4 bytes: …")
-    Traceback (most recent call last):
-    fuzzfarm.targets.toolkit.oracles.Violation: chunks: frames differ: fed 3+4 bytes: …
+    `oracle` states in a few words which property it is, and `detail` describes this occurrence.
+    `expected` and `actual` are shown on lines of their own.
+
+    The crash ID is made from `key`, or from `oracle` if there is no key. That text must therefore
+    not contain parts of the input. To reword a violation, pass its old text as the key.
+
+    >>> print(Violation("the sum is wrong", "for 2 + 2", expected=4, actual=5, key="sum"))
+    the sum is wrong: for 2 + 2
+      expected: 4
+      actual:   5
     """
 
-    def __init__(self, oracle: str, detail: str = "") -> None:
-        super().__init__(f"{oracle}: {detail}" if detail else oracle)
-        self.oracle = oracle
+    def __init__(
+        self,
+        oracle: str,
+        detail: str = "",
+        *,
+        key: str | None = None,
+        expected: object = _ABSENT,
+        actual: object = _ABSENT,
+    ) -> None:
+        lines = [f"{oracle}: {detail}" if detail else oracle]
+        for label, value in (("expected:", expected), ("actual:  ", actual)):
+            if value is not _ABSENT:
+                lines.append(f"  {label} {shown(value)}")
+        super().__init__("\n".join(lines))
+        self.oracle = oracle if key is None else key
+        """The key, which names the crash."""
+        self.summary = oracle
         self.detail = detail
+        if self.oracle != oracle:
+            self.add_note(f"{KEY_NOTE}{self.oracle}")
+
+    def extended(self, suffix: str, *, key: str | None = None) -> Violation:
+        """Return a copy with a suffix on its summary, and `key` or that suffix on its key."""
+        whole = self.oracle + (suffix if key is None else key)
+        copy = Violation(self.summary + suffix, self.detail, key=whole)
+        copy.args = (copy.summary + str(self).removeprefix(self.summary),)
+        return copy
+
+
+def shown(value: object) -> str:
+    """Return the `repr` of a value on one line, without its middle if it is long."""
+    try:
+        text = " ".join(repr(value).splitlines())
+    except Exception:  # a broken `__repr__` of the subject must not hide the violation
+        text = f"<a {type(value).__name__} that cannot be shown>"
+    half = MAX_VALUE // 2
+    return text if len(text) <= MAX_VALUE else f"{text[:half]} … {text[-half:]}"

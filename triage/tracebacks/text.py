@@ -26,7 +26,7 @@ from fuzzfarm.harness.failures.frames import knows_subject
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
 from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
 from fuzzfarm.triage.tracebacks.records import unwrapped
 from fuzzfarm.triage.tracebacks.tools import as_interpreter
@@ -71,6 +71,8 @@ _OURS = {
 """The farm's own classes as a traceback calls them → as a failure does."""
 _UNCOMPILED = re.compile(r'  File "(?:.*[/\\])?(?P<name>[^/\\]+)", line (?P<line>\d+)')
 """The place of a syntax error, which is no call."""
+KEY_LINES = 50
+"""The number of lines after a violation's first one in which its key is looked for."""
 _KINDS = {"MemoryError": "memory", "Hang": "hang", "Violation": "oracle"}
 
 
@@ -209,8 +211,9 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
         elif not line or line[0].isspace() or _goes_on(lines[at : at + 3]):
             continue  # source, carets, and what another thread wrote in between
         elif error := _ERROR.fullmatch(line + place * line.startswith(SYNTAX)):
+            failure = _with_key(_failure(error, frames), lines[at : at + KEY_LINES])
             members, at = _members(lines, at, depth)
-            return dataclasses.replace(_failure(error, frames), members=tuple(members)), at
+            return dataclasses.replace(failure, members=tuple(members)), at
         else:
             break
     return None, at
@@ -283,6 +286,16 @@ def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
         frames = [*frames[: MAX_FRAMES // 2], *frames[-(MAX_FRAMES // 2) :]]
     about = _compared(message) if kind == "oracle" else ""
     return Failure(kind, type_, message, about, narrowed(frames, f"{type_}: {message}"))
+
+
+def _with_key(failure: Failure, following: Sequence[str]) -> Failure:
+    """Return a violation with the key that a note below its message states, if there is one."""
+    for line in following if failure.kind == "oracle" else ():
+        if line in _BETWEEN or _HEADER.fullmatch(line):
+            break
+        if line.startswith(KEY_NOTE):
+            return dataclasses.replace(failure, about=line.removeprefix(KEY_NOTE))
+    return failure
 
 
 def _compared(message: str) -> str:

@@ -1,0 +1,36 @@
+"""Lets a check record what it sends to its subject, so that a crash report can show it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.targets.toolkit.oracles import shown
+
+HEADING: Final = "Notes of the check:"
+"""The line that precedes the notes in the text of a failure."""
+_sink: Callable[[str], object] | None = None
+
+
+def note(label: str, value: object) -> None:
+    """Record a value for the report of a crash, such as `note("sent", request)`.
+
+    Notes are recorded only while an input is replayed, so they cost almost nothing during fuzzing.
+    For a value that is expensive to compute, pass a function without parameters that returns it.
+    """
+    if _sink is not None:
+        _sink(f"{label}: {shown(value() if callable(value) else value)}")
+
+
+def record_with(sink: Callable[[str], object] | None) -> None:
+    """Pass each later note of this process to `sink` as one line; None stops that."""
+    global _sink  # noqa: PLW0603 - a check has no other way to reach the replay
+    _sink = sink
+
+
+def split(text: str) -> tuple[list[str], str]:
+    """Return the notes at the beginning of a failure's text, and the rest of that text."""
+    if not text.startswith(f"{HEADING}\n"):
+        return [], text
+    block, _, rest = text.partition("\n\n")
+    return [line.strip() for line in block.splitlines()[1:]], rest
