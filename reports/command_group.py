@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from fuzzfarm.reports.pages.page import Page
 
 
-@click.group(name="reports")
+@click.group(name="reports", context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="fuzzfarm")
 def reports() -> None:
     """Make pages of what runs have said and found."""

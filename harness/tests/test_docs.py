@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import importlib
 import pathlib
 import re
 import shlex
@@ -12,18 +11,24 @@ from collections.abc import Iterator
 
 import click
 import pytest
+import yaml
 
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
+from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.runs import events
+from fuzzfarm.harness.tests import cli_page
+from fuzzfarm.harness.tests.cli_page import GROUPS, group
+from fuzzfarm.reports.nightly import jobs as nightly
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-GROUPS = {
-    "fuzz": "fuzzfarm.harness.commands:fuzz",
-    "triage": "fuzzfarm.triage.cli:triage",
-    "reports": "fuzzfarm.reports.cli:reports",
-}
+BUILT_IN = [found for found in discover().found.values() if found.built_in]
+NOT_SETTINGS = {"name"}
+"""Fields of settings that are not keys in `pyproject.toml`."""
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
 
@@ -34,14 +39,6 @@ class Quoted:
 
     words: tuple[str, ...]
     whole: bool
-
-
-def group(name: str) -> click.Group:
-    """The click group behind one of our programs."""
-    module, _, attribute = GROUPS[name].partition(":")
-    found = getattr(importlib.import_module(module), attribute)
-    assert isinstance(found, click.Group)
-    return found
 
 
 def documents(root: pathlib.Path) -> list[pathlib.Path]:
@@ -103,19 +100,6 @@ def is_missing(parameter: click.Parameter, value: object) -> bool:
     return value is None or value == () or parameter.value_is_missing(value)
 
 
-def verbs(found: click.Command, path: str) -> Iterator[str]:
-    """Every command below, as typed: `fuzz bench keepgoing`."""
-    if not isinstance(found, click.Group):
-        yield path
-        return
-    context = click.Context(found, info_name=path)
-    for name in found.list_commands(context):
-        inner = found.get_command(context, name)
-        assert inner is not None, f"{path} lists {name} and does not have it"
-        if not inner.hidden:
-            yield from verbs(inner, f"{path} {name}")
-
-
 def dead_links(document: pathlib.Path) -> list[str]:
     """Relative links that lead to no file, or to no heading of one."""
     dead = []
@@ -163,22 +147,66 @@ def test_every_command_in_a_workflow_exists(workflow: pathlib.Path) -> None:
     assert [one for one in said if one] == []
 
 
+def test_the_reference_of_commands_is_current() -> None:
+    """Update it with `python -m fuzzfarm.harness.tests.cli_page`."""
+    assert cli_page.PAGE.read_text(encoding="utf-8") == cli_page.page()
+
+
 @pytest.mark.parametrize("program", GROUPS)
-def test_the_readme_names_every_command(program: str) -> None:
-    """No command is a secret."""
-    text = (ROOT / "README.md").read_text(encoding="utf-8")
-    told = {" ".join(command.words) for command in quoted(text)}
-    secret = [
-        verb
-        for verb in verbs(group(program), program)
-        if not any(one == verb or one.startswith(f"{verb} ") for one in told)
-    ]
-    assert secret == []
+def test_every_command_and_option_has_help(program: str) -> None:
+    for path, command in cli_page.commands(group(program), program):
+        assert command.help, path
+        options = [it for it in command.params if isinstance(it, click.Option) and not it.hidden]
+        assert [option.name for option in options if not option.help] == [], path
+    assert "-h" in group(program).context_settings["help_option_names"]
+
+
+@pytest.mark.parametrize(
+    ("page", "keys"),
+    [
+        ("configuration", project.SETTINGS),
+        ("configuration", dataclasses.fields(nightly.Settings)),
+        ("sandbox", dataclasses.fields(permissions.Settings)),
+        ("secrets", dataclasses.fields(credentials.Settings)),
+        ("servers", dataclasses.fields(attached_servers.Attached)),
+    ],
+)
+def test_every_setting_is_documented(page, keys) -> None:
+    text = (ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8")
+    names = {getattr(key, "name", key) for key in keys} - NOT_SETTINGS
+    assert names - set(re.findall(r"`(\w+)`", text)) == set()
+
+
+def test_every_input_and_output_of_the_action_is_documented() -> None:
+    action = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
+    text = (ROOT / "docs" / "ci.md").read_text(encoding="utf-8")
+    assert [it for it in (*action["inputs"], *action["outputs"]) if f"| `{it}` |" not in text] == []
+
+
+@pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name != "pytest"])
+def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
+    text = (ROOT / "docs" / "targets" / f"{name}.md").read_text(encoding="utf-8")
+    introduction, *sections = text.split("\n## ")
+    assert introduction.startswith(f"# {name}: ")
+    assert any(command.whole for command in quoted(introduction))
+    titles = [section.partition("\n")[0] for section in sections]
+    assert titles[:4] == ["Subjects", "Checks", "Known deviations", "Findings"]
+    (target,) = (it.target for it in BUILT_IN if it.name == name)
+    assert [it for it in (*target.subjects, *target.checks) if f"`{it}" not in text] == []
+
+
+def test_every_page_is_linked_from_another() -> None:
+    linked = {
+        (document.parent / link).resolve()
+        for document in DOCUMENTS
+        for link in re.findall(r"\]\(([^)#\s]+)", document.read_text(encoding="utf-8"))
+    }
+    assert [page.name for page in (ROOT / "docs").rglob("*.md") if page not in linked] == []
 
 
 def test_every_field_of_an_event_and_a_crash_is_documented() -> None:
     """Programs read them: what is not in the document cannot be relied on."""
-    text = (ROOT / ".github" / "JSON.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "json.md").read_text(encoding="utf-8")
     for name, kind in events.KINDS.items():
         (row,) = [line for line in text.splitlines() if line.startswith(f"| `{name}` |")]
         assert {*kind._fields} <= set(re.findall(r"`(\w+)`", row)), name
@@ -209,8 +237,8 @@ def test_every_room_has_a_readme() -> None:
 
 
 def test_exit_codes_are_those_of_the_code() -> None:
-    """The README's table of exit codes says what the programs return."""
-    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    """The table of exit codes matches what the programs return."""
+    text = (ROOT / "docs" / "cli.md").read_text(encoding="utf-8")
     table = dict(re.findall(r"^\| (\d+) \| (.+?) \|$", text, re.MULTILINE))
     codes = {0, 1, FarmError.exit_code, MissingError.exit_code}
     codes |= {

@@ -36,8 +36,8 @@ def test_they_fit_the_schemas() -> None:
 
 
 def test_they_are_safe(tmp_path: pathlib.Path) -> None:
-    """Also the workflow that the README shows."""
-    shown = re.search(r"```yaml\n(.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)[1]
+    """Also the workflow that the manual shows."""
+    shown = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text("utf-8"), re.DOTALL)[1]
     readme = tmp_path / ".github" / "workflows" / "readme.yml"
     readme.parent.mkdir(parents=True)
     readme.write_text(shown.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")

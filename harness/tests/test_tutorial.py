@@ -1,0 +1,44 @@
+"""The tutorial works as it is written: its files, commands, exit codes and output."""
+
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+from fuzzfarm.harness.tests.farm import LIMIT_S
+
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
+BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
+
+
+def shell(line, folder):
+    variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
+    variables["PATH"] = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    done = subprocess.run(
+        ["sh", "-c", line.replace("fuzz run ", "fuzz run --seed 1 ")],
+        cwd=folder,
+        env=variables,
+        capture_output=True,
+        text=True,
+        timeout=LIMIT_S,
+        check=False,
+    )
+    expected = re.search(r"# exits with code (\d+)", line)
+    assert done.returncode == (int(expected[1]) if expected else 0), (line, done)
+    return done.stdout
+
+
+def test_the_tutorial_leads_from_nothing_to_a_fixed_bug(tmp_path):
+    printed = ""
+    for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
+        if name:
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).write_text(content, encoding="utf-8")
+        elif language == "sh":
+            printed = "".join(shell(line, tmp_path) for line in content.splitlines())
+        else:
+            assert [line for line in content.splitlines() if line not in printed] == [], printed
+    (kept,) = (tmp_path / "fuzz_durations/corpus/regressions/parse").iterdir()
+    assert len(kept.read_bytes()) == 2
+    assert '"state": "fixed"' in shell("triage list --json", tmp_path)
