@@ -72,7 +72,7 @@ def test_a_failure_that_needs_a_worker_stays_flaky(tmp_path: pathlib.Path) -> No
         import itertools, sys
         calls = itertools.count()
         def read(data):
-            if next(calls) == 5 and "fork_server" in sys.argv:
+            if next(calls) == 5 and "fuzzfarm.harness.workers.fork_server" in sys.argv:
                 raise KeyError
     """
     farm = write(tmp_path, {**target(), "toy.py": code})
