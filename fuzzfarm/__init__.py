@@ -86,3 +86,7 @@ else:
     def __dir__() -> list[str]:
         """List the public names, including those that are not imported yet."""
         return sorted({*globals(), *__all__} - {"TYPE_CHECKING"})
+
+
+if "FUZZ_PACKAGES" in __import__("os").environ:  # the farm runs as a tool in a project's Python
+    __import__("fuzzfarm.targets.support.farm_packages", fromlist=["lend"]).lend()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.project_python import entry
 
 SUMMARIZED = ("run", "gate", "nightly")
 """Commands that print a summary however early they are interrupted."""
@@ -16,6 +17,8 @@ def main() -> int:
 
 
 def _main() -> int:
+    if (code := entry.enter("fuzz", "fuzzfarm.harness")) is not None:
+        return code
     from fuzzfarm.harness import early_start
 
     try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.project_python import entry
 
 
 def main() -> int:
@@ -11,6 +12,8 @@ def main() -> int:
 
 
 def _main() -> int:
+    if (code := entry.enter("reports", "fuzzfarm.reports")) is not None:
+        return code
     from fuzzfarm.harness import exit_status
     from fuzzfarm.reports.command_group import reports
 

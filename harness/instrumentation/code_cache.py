@@ -27,6 +27,10 @@ METHODS: Final = "methods"
 """Name of the part of the folder for code that `methods` keeps."""
 BRING: Final = "bring"
 """Name of the folder of a pinned environment that has links to what the farm brings along."""
+PACKAGES: Final = "packages"
+"""The part of the folder with the farm's packages for other versions of Python."""
+LINKS: Final = "links"
+"""The part of the folder through which a project's interpreter imports the farm."""
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """Bytes before the code: Python's magic number, flags, time and size of the source."""
@@ -152,5 +156,11 @@ def prune() -> None:
             for path in (place / part).rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)
+        for path in (place / PACKAGES).glob("*"):
+            if now_s - path.stat().st_mtime > UNUSED_S:
+                import shutil  # every process imports this module, and few get here
+
+                # The rename keeps a command that starts now from using half of the packages.
+                shutil.rmtree(path.rename(path.with_name(f".unused{path.name}")))
     except OSError:  # another run does the same, or nothing can be written: no harm
         return

@@ -1,0 +1,1 @@
+"""Runs a command in the project's interpreter when the farm is installed as a separate tool."""

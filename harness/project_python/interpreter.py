@@ -1,0 +1,67 @@
+"""Finds out which Python a path or an environment stands for."""
+
+from __future__ import annotations
+
+import pathlib
+import shutil
+import subprocess
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+OLDEST: Final = (3, 11)
+PROBE_LIMIT_S: Final = 60.0
+_PROBE: Final = (
+    "import sys, _imp; print(); print(sys.implementation.name, '%d.%d.%d' % sys.version_info[:3], "
+    "_imp.extension_suffixes()[0], sys.prefix)"
+)
+_FIX: Final = "name a working environment with --python"
+
+
+class Interpreter(NamedTuple):
+    """A Python interpreter with its environment."""
+
+    executable: str
+    version: str
+    abi: str
+    """The suffix of its extension modules. Interpreters with the same one can share packages."""
+    prefix: str
+
+
+def probe(given: str) -> Interpreter:
+    """Return the interpreter of an environment's folder, of a path or of a program on PATH.
+
+    Raise FarmError if there is none, and MissingError if the farm cannot run in it.
+    """
+    executable = _executable(given)
+    try:
+        done = subprocess.run(
+            [executable, "-I", "-c", _PROBE],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=PROBE_LIMIT_S,
+            check=True,
+        )
+        name, version, abi, prefix = done.stdout.splitlines()[-1].split(" ", 3)
+        numbers = tuple(map(int, version.split(".")))
+    except (OSError, subprocess.SubprocessError, ValueError, IndexError) as error:
+        raise FarmError(f"{executable} does not run as Python 3: {_FIX}") from error
+    if name != "cpython" or numbers < OLDEST:
+        raise MissingError(
+            f"{given} is {name} {version}, and fuzzfarm needs CPython 3.11 or newer: create an "
+            "environment with such a Python, and name it with --python"
+        )
+    return Interpreter(executable, version, abi, prefix)
+
+
+def _executable(given: str) -> str:
+    if not given:
+        raise FarmError("--python needs a value: name an interpreter or a virtual environment")
+    path = pathlib.Path(given)
+    found = shutil.which(path / "bin" / "python" if path.is_dir() else given)
+    if found is None:
+        raise FarmError(f"there is no Python interpreter at {given}: {_FIX}")
+    # A virtual environment is recognized by the path of its link, so that is not resolved.
+    return str(pathlib.Path(found).absolute())
