@@ -1,7 +1,7 @@
-"""Runs jobs: engines, workers, supervisor, corpus, journal, replay; the `fuzz` command."""
+"""The `fuzz` command and the code that runs jobs: engines, workers, supervisor and replay."""
 
 import sys
 
-if sys.platform != "linux":  # a traceback from the first import of `fcntl` would say less
+if sys.platform != "linux":  # clearer than a traceback from the first import of `fcntl`
     sys.stderr.write("fuzzfarm runs on Linux: on Windows use WSL, elsewhere a container\n")
     raise SystemExit(3)

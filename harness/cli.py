@@ -7,7 +7,7 @@ import sys
 from fuzzfarm.harness import signals
 
 SUMMARIZED = ("run", "gate", "nightly")
-"""Commands that print a summary however early they are interrupted."""
+"""Commands that print a summary no matter how early they are interrupted."""
 
 
 def main() -> int:

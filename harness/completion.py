@@ -1,4 +1,4 @@
-"""What a shell completes behind a command: targets, their checks and subjects, and crash ids."""
+"""Shell completion for targets, checks, subjects and crash IDs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ import click
 
 
 def selections(_context: click.Context, _parameter: click.Parameter, typed: str) -> list[str]:
-    """Selections that begin like this: targets, then checks behind `:` and subjects behind `@`."""
+    """Return the selections that start with `typed`.
+
+    These are target names, or checks after a `:`, or subjects after an `@`.
+    """
     from fuzzfarm.targets.discovery.registry import discover
 
     names: list[str] = []
@@ -26,7 +29,7 @@ def selections(_context: click.Context, _parameter: click.Parameter, typed: str)
 
 
 def crashes(context: click.Context, _parameter: click.Parameter, typed: str) -> list[str]:
-    """Ids of stored crashes that begin like this."""
+    """Return the IDs of the stored crashes that start with `typed`."""
     from fuzzfarm.harness.home import default_root
 
     home: pathlib.Path = context.params.get("home") or default_root()

@@ -1,4 +1,4 @@
-"""Examines what a run needs: interpreter, engine, tools, machine, home and subjects."""
+"""Checks the prerequisites of a run: Python, atheris, tools, machine, storage and subjects."""
 
 from __future__ import annotations
 
@@ -25,8 +25,11 @@ IMPORT_TIMEOUT_S = 60.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing examined; `state` is `ok`, `missing` or `broken`. Without what is `required`,
-    the farm's own targets cannot run by default."""
+    """The result of one `fuzz doctor` check.
+
+    `state` is `ok`, `missing` or `broken`. An item is `required` if the built-in targets cannot run
+    on their default subjects without it.
+    """
 
     what: str
     state: str
@@ -36,7 +39,7 @@ class Finding:
 
 
 def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
-    """Findings of `fuzz doctor`, in its order."""
+    """Run all checks of `fuzz doctor`, and return their results in the order of the output."""
     return [
         _python(),
         _engine(),
@@ -50,7 +53,10 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
 
 
 def of_subjects(registry: Registry) -> list[Finding]:
-    """Whether the requirements of each subject are met; a built-in target's default is required."""
+    """Check whether the requirements of each subject are met.
+
+    Only the default subject of a built-in target counts as required.
+    """
     findings = []
     for found in registry.found.values():
         for number, (name, subject) in enumerate(found.target.subjects.items()):
@@ -68,7 +74,7 @@ def of_subjects(registry: Registry) -> list[Finding]:
 
 
 def of_home(home: pathlib.Path) -> list[Finding]:
-    """Whether the farm can write its state to `home`, which need not exist, and has space there."""
+    """Check that the state directory, which need not exist yet, is writable and has free space."""
     there = next(folder for folder in (home, *home.absolute().parents) if folder.exists())
     writable = there.is_dir() and os.access(there, os.W_OK | os.X_OK)
     free = shutil.disk_usage(there).free
@@ -114,7 +120,7 @@ def of_sandbox() -> list[Finding]:
 
 
 def _succeeds(program: str) -> bool:
-    """Return whether a Python program that changes its process for good runs without an error."""
+    """Return whether a Python program succeeds in a child process, which it may alter freely."""
     try:
         done = subprocess.run(
             [sys.executable, "-P", "-c", program],
@@ -138,7 +144,10 @@ def _python() -> Finding:
 
 
 def _engine() -> Finding:
-    """Atheris is imported in a process of its own: it loads native code and changes the process."""
+    """Check that atheris can be imported.
+
+    The import runs in a child process, because it loads native code and alters the process.
+    """
     version = requirements.installed("atheris")
     if version is None:
         return Finding("atheris", "missing", "not installed", "pip install atheris", required=True)
@@ -189,9 +198,9 @@ def _machine() -> list[Finding]:
 def memory_bytes(
     limit_file: pathlib.Path = pathlib.Path("/sys/fs/cgroup/memory.max"),
 ) -> int:
-    """Memory that this process may use: the machine's, or less when a container limits it."""
+    """Return the memory that this process may use: all of it, or the container's lower limit."""
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     try:
         return min(memory, int(limit_file.read_text(encoding="ascii")))
-    except (OSError, ValueError):  # no such limit: no file, or the word `max`
+    except (OSError, ValueError):  # there is no limit: the file is absent or contains `max`
         return memory

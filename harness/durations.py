@@ -1,4 +1,4 @@
-"""Times as people type them: `5`, `90s`, `5m`, `1h30m`, `1.5 h`, `1,5`."""
+"""Parses durations on the command line: `5`, `90s`, `5m`, `1h30m`, `1.5 h` or `1,5`."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ _PART: Final = re.compile(r"([0-9]+(?:[.,][0-9]+)?)\s*([a-z]+)\s*")
 
 
 class Typed(float):
-    """A number that knows how it was typed, for messages."""
+    """A number that keeps the text it was parsed from, for use in error messages."""
 
     text = ""
 
 
 class Duration(click.ParamType):  # type: ignore[type-arg,unused-ignore] # generic since 8.4
-    """A time in the option's own unit; another one may stand behind the number."""
+    """A click type for durations. A bare number is in the option's unit; a suffix overrides it."""
 
     def __init__(self, unit: str) -> None:
         self.name = unit
@@ -27,7 +27,7 @@ class Duration(click.ParamType):  # type: ignore[type-arg,unused-ignore] # gener
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
-        """A number of the option's unit; wrong use says what can be written."""
+        """Return the duration in the option's unit, or fail with the list of accepted formats."""
         if not isinstance(value, str):
             return float(value)
         number = Typed(self._number(value, param, ctx))

@@ -1,7 +1,7 @@
-"""Starts prepared processes; it imports next to nothing, so that the first one begins at once.
+"""Starts fork servers, and imports almost nothing so that the first one starts at once.
 
-See `prepared` for what they are. `socket` and `subprocess` take as long to import as Python itself
-to start, hence the modules behind them.
+See `jobs.fork_servers` for what a fork server is. Importing `socket` and `subprocess` takes as long
+as starting Python, so this module uses the low-level modules underneath them.
 """
 
 from __future__ import annotations
@@ -15,35 +15,35 @@ from fuzzfarm.targets.support import descriptors
 CODE = (
     "import sys; from fuzzfarm.harness.workers.__main__ import main; sys.exit(main(sys.argv[1:]))"
 )
-"""Program text of a child: what `-m fuzzfarm.harness.workers` would run, started 14 ms sooner."""
+"""The child's program. It equals `-m fuzzfarm.harness.workers`, but starts 14 ms sooner."""
 
 ROOT = __file__.removesuffix("/fuzzfarm/harness/early_start.py")
-"""Folder that the farm is imported from."""
+"""The folder from which fuzzfarm is imported."""
 Started = tuple[int, _socket.socket, int]
-"""Process id, our end of its socket, and a descriptor of what it prints before it has a job."""
+"""A fork server's process ID, our end of its socket, and the descriptor of its startup output."""
 
 first: list[Started] = []
-"""The process that was started for the first job of a run, before that was known."""
+"""The fork server that was started for a run's first job before that job was known."""
 
 
 def begin() -> None:
-    """Start it: it imports while the run is planned."""
+    """Start the first fork server, which does its imports while the run is being planned."""
     descriptors.open_closed_streams()
     first.append(start(sys.executable))
 
 
 def end() -> None:
-    """Kill that process if no run has taken it over."""
+    """Kill the first fork server if no run has taken it over."""
     while first:
         pid, control, log_fd = first.pop()
-        os.killpg(pid, 9)  # SIGKILL; `signal` takes long to import
+        os.killpg(pid, 9)  # SIGKILL; the `signal` module is slow to import
         os.waitpid(pid, 0)
         control.close()
         os.close(log_fd)
 
 
 def start(python: str) -> Started:
-    """A process of this interpreter that has no job yet, the leader of its own process group."""
+    """Start a fork server with this interpreter, in its own process group and without a job."""
     ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
     log_fd = descriptors.of_memory("log")
     os.set_inheritable(theirs.fileno(), True)
@@ -63,14 +63,16 @@ def start(python: str) -> Started:
 
 
 def variables(python: str) -> dict[str, str]:
-    """Environment variables for a child that this interpreter runs: the parent's, made the same for
-    every child so that replays agree."""
+    """Return the environment variables for a child process that runs the interpreter `python`.
+
+    They are the parent's variables plus fixed settings, so that replays are reproducible.
+    """
     found = {**os.environ, "PYTHONHASHSEED": "0", "PYTHONUNBUFFERED": "1"}
-    found["FUZZ_COMMAND_PID"] = str(os.getpid())  # servers that jobs share end with this process
+    found["FUZZ_COMMAND_PID"] = str(os.getpid())  # shared servers stop when this process exits
     theirs = found.pop("PYTHONPATH", "").split(os.pathsep)
     if python == sys.executable:
-        # The farm's own interpreter finds it where this process did, and then what the user named.
-        # This module runs before all others, so it does not import pathlib, which takes long.
+        # A child of the same interpreter imports fuzzfarm from the same folder as this process,
+        # followed by the user's PYTHONPATH. This module avoids pathlib, which is slow to import.
         named = [os.path.abspath(path) for path in theirs if path]  # noqa: PTH100 - see above
         found["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([ROOT, *named]))
     return found

@@ -1,4 +1,7 @@
-"""How every command ends: 0 or the command's own code, one line for a mistake, 70 for our bug."""
+"""Maps the outcome of a command to an exit code and an error message.
+
+A user error is printed as one line. An internal error prints a traceback and exits with code 70.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +18,13 @@ from fuzzfarm.targets.support import descriptors, masking, output_streams
 from fuzzfarm.targets.support.errors import FarmError
 
 SHRUNK = 4
-"""A corpus was not restored, or not all of it."""
+"""Exit code for a corpus that could not be restored completely."""
 BROKEN = 70
-"""Our own code failed."""
+"""Exit code for a bug in fuzzfarm itself."""
 INTERRUPTED = 130
-"""Ctrl-C, as shells say it."""
+"""Exit code after Ctrl-C, by shell convention."""
 NOBODY_READS = 141
-"""The reader of stdout went away (`triage list | head -1`), as shells say it."""
+"""Exit code when stdout's reader has exited (`triage list | head -1`), by shell convention."""
 
 
 _FULL = (errno.ENOSPC, errno.EDQUOT)
@@ -33,21 +36,24 @@ _REMEDIES = {
     errno.EFBIG: "raise the limit: ulimit -f",
     **dict.fromkeys((errno.EMFILE, errno.ENFILE), "raise the limit: ulimit -n"),
 }
-"""Errors of the system that the surroundings cause → what helps."""
+"""The suggested fix for each `errno` that is caused by the user's system."""
 
 
 class Broke(Exception):
-    """A child hit a bug of the farm's own; its traceback is the message."""
+    """A child process hit a bug in fuzzfarm. The message is the child's traceback."""
 
 
 def is_full(error: Exception) -> bool:
-    """Whether the error, or a child's that it tells of, is that nothing can be written any more."""
+    """Return whether the error, or the child's error that it wraps, means that the disk is full."""
     last = str(error).rstrip().rpartition("\n")[2]
     return any(f"[Errno {number}]" in last for number in _FULL)
 
 
 def mishap(error: Exception) -> str:
-    """A line for an error, also a child's, that the surroundings are to blame for; else empty."""
+    """Return a one-line message for an error that is not a bug in fuzzfarm, or else "".
+
+    Such errors include a full disk and missing permissions, also when a child process hit them.
+    """
     last = str(error).rstrip().rpartition("\n")[2]
     if isinstance(error, FarmError):
         return last
@@ -62,14 +68,16 @@ def mishap(error: Exception) -> str:
 
 
 def run(command: click.Command, args: Sequence[str] | None = None) -> int:
-    """Run a command line (default: this process's) and return the exit code; never raises.
+    """Run a click command with `args` (default: `sys.argv`) and return its exit code.
 
-    An int that a command returns is its exit code. A `FarmError` becomes one line on stderr and its
-    `exit_code`, as does a `mishap`; wrong use is 2; any other exception is our bug: a traceback
-    and 70. Everything that it prints is masked and escaped (see `streams`).
+    This function never raises. If the command returns an int, that is the exit code. A `FarmError`,
+    or a system error that `mishap` recognizes, is printed as one line on stderr and exits with the
+    error's code. A usage error exits with code 2. Any other exception is a bug in fuzzfarm, which
+    prints a traceback and exits with code 70. All output is masked and escaped (see
+    `output_streams`).
     """
     descriptors.open_closed_streams()
-    if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal that cannot show a letter is no bug
+    if isinstance(sys.stdout, io.TextIOWrapper):  # the terminal may not support every character
         sys.stdout.reconfigure(errors="backslashreplace")
     with output_streams.guarded():
         return _exit_code(command, args)
@@ -90,16 +98,17 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
         mistake.show()
         return mistake.exit_code
     except (KeyboardInterrupt, click.Abort) as stop:
-        if not isinstance(stop.__cause__, EOFError):  # click makes an Abort of both
+        if not isinstance(stop.__cause__, EOFError):  # click raises Abort for Ctrl-C and EOF
             return INTERRUPTED
         return _broken(name)
     except BrokenPipeError:
         return _nobody_reads()
     except SystemExit as leave:
-        if sys.stdout is not stdout:  # click wraps it when the reader is gone, then exits with 1
+        # On a broken pipe, click wraps stdout and then exits with code 1.
+        if sys.stdout is not stdout:
             return _nobody_reads()
         return leave.code if isinstance(leave.code, int) else int(leave.code is not None)
-    except Exception as error:  # the last place that can tell our bug from everything else
+    except Exception as error:  # anything but a system error is a bug in fuzzfarm
         if told := mishap(error):
             _say(f"{name}: {told}")
             _drop_unwritten()
@@ -115,7 +124,7 @@ def _broken(name: str) -> int:
 
 
 def _drop_unwritten() -> None:
-    """Give up output that its disk does not take, of which Python would complain at exit."""
+    """Discard buffered output that cannot be written, so that Python does not warn at exit."""
     try:
         sys.stdout.flush()
     except OSError:
@@ -123,18 +132,21 @@ def _drop_unwritten() -> None:
 
 
 def _nobody_reads() -> int:
-    """What is still buffered has nowhere to go; without this Python complains at exit."""
+    """Discard stdout after its reader has exited, so that Python does not warn at exit."""
     descriptors.discard(sys.stdout.fileno())
     return NOBODY_READS
 
 
 def _say(line: str) -> None:
-    """One line on stderr; it may repeat what a damaged file says, which must not move a cursor."""
+    """Print one line on stderr.
+
+    Control characters are escaped, because the line may quote a damaged file.
+    """
     letters = (
         letter if letter.isprintable() else letter.encode("unicode_escape").decode("ascii")
         for letter in masking.mask(line)
     )
     try:
         click.echo("".join(letters), err=True)
-    except OSError:  # the exit code still tells it
+    except OSError:  # the exit code still reports the failure
         descriptors.discard(sys.stderr.fileno())

@@ -1,4 +1,4 @@
-"""Packages that only some commands need: what is missing is said, with the way to get it."""
+"""Reports a missing optional dependency, with the command that installs it."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from fuzzfarm.targets.support.errors import MissingError
 
 @contextlib.contextmanager
 def needed(extra: str, what: str) -> Iterator[None]:
-    """Around imports of packages that the extra `fuzzfarm[extra]` brings, for `what`.
+    """Wrap the imports of packages that come with the extra `fuzzfarm[extra]`.
 
-    MissingError when one is not installed.
+    Raise MissingError if a package is not installed. `what` names the feature that needs it.
     """
     try:
         yield
     except ModuleNotFoundError as error:
         name = (error.name or "").partition(".")[0]
         if name == FARM:
-            raise  # our own bug
+            raise  # a missing module of fuzzfarm is an internal bug
         raise MissingError(f"{what} needs {name}: pip install 'fuzzfarm[{extra}]'") from error

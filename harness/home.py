@@ -1,4 +1,4 @@
-"""Where the farm keeps its state: one folder, laid out the same everywhere, written atomically."""
+"""The state directory ("home"): its layout, and atomic writes to its files."""
 
 from __future__ import annotations
 
@@ -11,75 +11,84 @@ import tempfile
 from fuzzfarm.targets.support.errors import FarmError
 
 DEFAULT = ".fuzz"
-"""Name of the home below the working directory when nothing else was said."""
+"""The default state directory, relative to the working directory."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Home:
-    """The paths of one home; building one touches no file. `root` is absolute once opened."""
+    """The paths in one state directory.
+
+    Creating this object touches no file. `root` is absolute if the object came from `open_home` or
+    `find_home`.
+    """
 
     root: pathlib.Path
 
     def corpus(self, target: str, check: str) -> pathlib.Path:
-        """Inputs worth keeping of one check, each named by its sha256."""
+        """Return the corpus folder of a check. Each input in it is named by its SHA-256."""
         return self.root / "corpus" / target / check
 
     @property
     def crashes(self) -> pathlib.Path:
-        """Folder with a folder for each crash."""
+        """The folder that contains one subfolder for each crash."""
         return self.root / "crashes"
 
     def crash(self, crash: str) -> pathlib.Path:
-        """The folder of one crash, by its full id."""
+        """Return the folder of the crash with this full ID."""
         return self.crashes / crash
 
     @property
     def runs(self) -> pathlib.Path:
-        """Folder with a folder for each run."""
+        """The folder that contains one subfolder for each run."""
         return self.root / "runs"
 
     def run(self, run: str) -> pathlib.Path:
-        """The folder of one run."""
+        """Return the folder of the run with this name."""
         return self.runs / run
 
     @property
     def envs(self) -> pathlib.Path:
-        """Environments of pinned versions."""
+        """The folder that contains the virtual environments of pinned subject versions."""
         return self.root / "envs"
 
     @property
     def set_aside(self) -> pathlib.Path:
-        """Damaged inputs, and crashes whose own folder is damaged: for a person to look at."""
+        """The folder that keeps damaged inputs and damaged crash folders for manual inspection."""
         return self.root / "set-aside"
 
 
 def default_root() -> pathlib.Path:
-    """`$FUZZ_HOME`, or `.fuzz` below the working directory."""
+    """Return `$FUZZ_HOME`, or else `.fuzz` in the working directory."""
     return pathlib.Path(os.environ.get("FUZZ_HOME") or DEFAULT)
 
 
 def home_option(root: pathlib.Path | None) -> str:
-    """The option that ends a command about the home at `root`, behind a blank; None: nothing."""
+    """Return ` --home ROOT` for appending to a printed command, or "" if `root` is None."""
     return f" --home {shlex.quote(str(root))}" if root else ""
 
 
 def open_home(root: pathlib.Path) -> Home:
-    """The home at `root`, made if need be; FarmError unless files can really be written there."""
+    """Return the state directory at `root`, and create it if necessary.
+
+    Raise FarmError if a test write to it fails.
+    """
     home = Home(pathlib.Path(os.path.abspath(root.expanduser())))  # noqa: PTH100 - keeps symlinks
     try:
         for folder in (home.root, home.crashes, home.runs, home.set_aside):
             folder.mkdir(parents=True, exist_ok=True)
-            _prove_writable(folder)  # permission bits say little: root, read-only mounts, quotas
+            # Permission bits are unreliable for root, read-only mounts and quotas.
+            _prove_writable(folder)
         ignore = home.root / ".gitignore"
         if not ignore.exists():
             write_atomic(ignore, b"*\n")
-    except (OSError, ValueError, RuntimeError) as error:  # ValueError: NUL; RuntimeError: no ~user
+    # A NUL raises ValueError, and an unknown ~user raises RuntimeError.
+    except (OSError, ValueError, RuntimeError) as error:
         raise unwritable(root, error) from error
     return home
 
 
 def unwritable(root: pathlib.Path, error: Exception) -> FarmError:
-    """The line that tells why the home at `root` cannot be written."""
+    """Return the error that explains why the state directory at `root` is not writable."""
     return FarmError(
         f"home {root} cannot be written: {_reason(error)}; "
         "choose another with --home DIR or FUZZ_HOME"
@@ -87,10 +96,13 @@ def unwritable(root: pathlib.Path, error: Exception) -> FarmError:
 
 
 def find_home(root: pathlib.Path) -> Home:
-    """The home at `root` for reading only: nothing is made; FarmError when there is none."""
+    """Return the existing state directory at `root`, without creating anything.
+
+    Raise FarmError if it does not exist or cannot be read.
+    """
     try:
         home = Home(pathlib.Path(os.path.abspath(root.expanduser())))  # noqa: PTH100 - as above
-        os.listdir(home.root)  # noqa: PTH208 - the error that says why
+        os.listdir(home.root)  # noqa: PTH208 - its error explains the cause
     except (OSError, ValueError, RuntimeError) as error:
         raise FarmError(
             f"home {root} cannot be read: {_reason(error)}; `fuzz run` makes one, "
@@ -100,10 +112,10 @@ def find_home(root: pathlib.Path) -> Home:
 
 
 def write_atomic(path: pathlib.Path, data: bytes, durable: bool = True) -> None:
-    """Write so that a reader, or a power cut, sees the old file or all of the new one.
+    """Write a file atomically, so that it always has either its old or its complete new content.
 
-    Folders above `path` must exist. Without `durable` a power cut may leave the file empty: for
-    what is checked on reading and cheap to lose.
+    The parent folder must exist. If `durable` is false, a power failure may leave the file empty;
+    use that for data that is validated when it is read and is cheap to lose.
     """
     descriptor, name = tempfile.mkstemp(
         prefix=f".{path.name[:40]}.", suffix=".tmp", dir=path.parent
@@ -111,7 +123,8 @@ def write_atomic(path: pathlib.Path, data: bytes, durable: bool = True) -> None:
     temporary = pathlib.Path(name)
     try:
         with os.fdopen(descriptor, "wb") as file:
-            os.fchmod(descriptor, 0o666 & ~_umask())  # mkstemp says 0600; others may read a home
+            # Replace the mode 0600 of mkstemp, because other users may read the state.
+            os.fchmod(descriptor, 0o666 & ~_umask())
             file.write(data)
             file.flush()
             if durable:
@@ -132,7 +145,7 @@ def _prove_writable(folder: pathlib.Path) -> None:
 
 
 def _umask() -> int:
-    """The process's umask without changing it, which would touch other threads' files."""
+    """Return the umask. Unlike `os.umask`, this does not affect files of other threads."""
     with open("/proc/self/status", encoding="ascii", errors="replace") as status:  # noqa: PTH123
         for line in status:
             if line.startswith("Umask:"):

@@ -1,6 +1,7 @@
-"""What of a subject the corpus reaches: lines and branches, counted by coverage.py.
+"""Measures with coverage.py which lines and branches of a subject the corpus covers.
 
-Coverage that guides a run is libFuzzer's; this one is for people, and fair to compare fuzzers by.
+Fuzzing is guided by libFuzzer's coverage. The coverage measured here is meant for reports, and for
+fair comparisons between fuzzers.
 """
 
 from __future__ import annotations
@@ -23,15 +24,15 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LIMIT_S = 1800.0
-"""Wall seconds for all inputs of a job."""
+"""The time limit for one batch of inputs, in wall-clock seconds."""
 _PACKAGE = "fuzzfarm.harness.workers"
 BATCH = 500
-"""Inputs per process: one that ends it (a segmentation fault) costs no more than its batch."""
+"""Inputs per process. An input that crashes its process only loses the coverage of its batch."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Part:
-    """Lines and branches of one file, or of all: covered, and all that there are."""
+    """The covered and total numbers of lines and branches, for one file or for all files."""
 
     name: str
     lines: int
@@ -42,7 +43,7 @@ class Part:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reached:
-    """What all inputs together reached. `lost` batches died and count for nothing."""
+    """The combined coverage of all inputs. `lost` counts the batches whose process crashed."""
 
     files: tuple[Part, ...]
     total: Part
@@ -51,7 +52,7 @@ class Reached:
 
 
 def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
-    """Seeds of the job and the corpus that runs have kept for it."""
+    """Return the paths of the job's seeds and of the inputs in its stored corpus."""
     kept = home.corpus(job.selected.found.name, job.corpus)
     return [
         path
@@ -63,9 +64,10 @@ def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
 
 
 def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tuple[int, int]:
-    """Run `inputs` under coverage.py; data files go to `folder`. Inputs run, and batches lost.
+    """Run `inputs` under coverage.py, and write its data files to `folder`.
 
-    FarmError or MissingError when the job cannot be run at all.
+    Return the number of inputs that ran and the number of batches that were lost. Raise FarmError
+    or MissingError if the job cannot run at all.
     """
     if job.engine.forking is None:
         raise FarmError(f"{job.name}: only Python code can be measured; select another check")
@@ -73,12 +75,12 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
     folder.mkdir(parents=True, exist_ok=True)
     batches = [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
     if job.engine.capabilities.tests_project:
-        batches.insert(0, ())  # its explicit examples
+        batches.insert(0, ())  # an empty batch runs the test's explicit examples
     for number, batch in enumerate(batches):
         with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
             try:
                 ran = _batch(job, batch, pathlib.Path(name), folder / f"coverage.{number}")
-            except subprocess.TimeoutExpired:  # an input sleeps, which no CPU timer interrupts
+            except subprocess.TimeoutExpired:  # the CPU timer cannot stop a sleeping input
                 ran = None
         done, lost = (done, lost + 1) if ran is None else (done + ran, lost)
     return done, lost
@@ -87,12 +89,13 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
 def _batch(
     job: Job, batch: Sequence[pathlib.Path], scratch: pathlib.Path, data: pathlib.Path
 ) -> int | None:
-    """Return how many inputs of a batch ran; None if they ended the process."""
+    """Run one batch, and return how many inputs ran, or None if an input ended the process."""
     inputs = tuple(str(path.absolute()) for path in batch)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
     spec.write(scratch / "spec.json")
     command = [str(job.environment.python), "-P", "-m", _PACKAGE, f"{_PACKAGE}.line_tracer"]
-    # A confined child makes its own scratch folder. The paths of tests are relative to this one.
+    # A sandboxed child creates its own scratch folder, and test paths are relative to the working
+    # directory. Both kinds of child therefore stay in the working directory.
     stays = spec.sandbox or spec.tests_project
     ended = subprocess.run(
         [*command, str(scratch / "spec.json"), str(data.absolute())],
@@ -120,7 +123,10 @@ def _batch(
 
 
 def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple[Part, ...]:
-    """The files that all traces under `folders` reached, the total last; HTML pages on demand."""
+    """Combine the coverage data in `folders`, and return one entry per file and then the total.
+
+    If `html` is given, also write an HTML report to that folder.
+    """
     import coverage
 
     data = [str(path) for folder in folders for path in sorted(folder.glob("coverage.*"))]

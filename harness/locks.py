@@ -1,4 +1,4 @@
-"""File locks that are never waited for without a deadline, because a holder may be suspended."""
+"""File locks whose waits always have a timeout, because the lock holder may be suspended."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ POLL_S: Final = 0.005
 QUIET_S: Final = 2.0
 """Time after which a wait is announced on stderr."""
 INTERRUPTED_S: Final = 0.5
-"""Longest wait of a command that was asked to end."""
+"""The longest wait for a lock once the command has been interrupted."""
 
 _stuck: set[tuple[int, int, bool]] = set()
-"""Locks whose last brief wait failed, by device, inode and whether they were wanted as shared."""
+"""The locks whose last `acquire_briefly` timed out, as (device, inode, shared)."""
 
 
 def acquire(descriptor: int, timeout_s: float, *, shared: bool = False, what: str = "") -> bool:
-    """Lock an open file or folder, and return False if the time ran out.
+    """Lock an open file or folder, and return False on timeout.
 
-    A long wait for the lock of `what` is announced. On a file system without locks, every attempt
-    succeeds. Closing the descriptor releases the lock.
+    If `what` names the locked resource, a long wait is announced on stderr. On a file system
+    without locks, every attempt succeeds. Closing the descriptor releases the lock.
     """
     began_s = time.monotonic()
     while True:

@@ -1,4 +1,4 @@
-"""Writes a first target into a user's project: a working sample, to be replaced piece by piece."""
+"""Generates a working sample target in the user's project, for `fuzz new`."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ TEMPLATES = {
     "corpus/dictionary.txt": "dictionary.txt",
     "tests/test_{name}_contract.py": "test_contract.py.txt",
 }
-"""Path in the target's folder → template; `$name` and `$module` are filled in."""
+"""The template for each file of a new target. `$name` and `$module` are substituted in it."""
 SEEDS = {"one": b"3:abc,", "two": b"0:,5:hello,"}
 PACKAGE = '"""Targets of this project for the farm: every package in here is one."""\n'
 
 
 def check_name(name: str, registry: Registry) -> None:
-    """FarmError when no target can be called `name`, or one already is."""
+    """Raise FarmError if `name` is not a valid target name or is already taken."""
     if NAME.fullmatch(name) is None or keyword.iskeyword(name) or name in ("tests", "corpus"):
         raise FarmError(
             f"{name!r} cannot name a target: use a letter and then a-z, 0-9 or _, "
@@ -43,8 +43,10 @@ def check_name(name: str, registry: Registry) -> None:
 
 
 def project_file(start: pathlib.Path) -> pathlib.Path:
-    """The `pyproject.toml` that names the targets: the one with `[tool.fuzzfarm]`, else the
-    nearest, else a new one in `start`."""
+    """Return the `pyproject.toml` in which to register a new target.
+
+    This is the file with `[tool.fuzzfarm]`, or else the nearest one, or else a new one in `start`.
+    """
     configured = find_project(start)
     if configured is not None:
         return configured[0]
@@ -54,7 +56,10 @@ def project_file(start: pathlib.Path) -> pathlib.Path:
 
 
 def module_of(package: str, project: pathlib.Path) -> str:
-    """Dotted name of the folder `package` below `project`; FarmError when it cannot be one."""
+    """Return the dotted module name of the folder `package` in `project`.
+
+    Raise FarmError if that folder cannot be used for targets.
+    """
     path = pathlib.PurePosixPath(package)
     parts = path.parts[1:] if path.parts[:1] == ("src",) else path.parts
     fine = all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
@@ -75,9 +80,10 @@ def module_of(package: str, project: pathlib.Path) -> str:
 
 
 def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
-    """Write target `name` into the folder `package`, importable as `module`; returns its folder.
+    """Create the target `name` in the folder `package`, and return the target's folder.
 
-    FarmError when the folder is there already: nothing is ever overwritten.
+    `module` is the import name of `package`. Raise FarmError if the target's folder already exists,
+    so that nothing is overwritten.
     """
     folder = package / name
     if folder.exists():
@@ -105,9 +111,10 @@ def _defines_target(file: pathlib.Path) -> bool:
 
 
 def register(file: pathlib.Path, module: str) -> str | None:
-    """Name `module` in the project's file `file`; None when it does now, else the line to write.
+    """Add `module` to the targets in the project file, and return None once it is listed there.
 
-    A table that is not there is appended; one that is there is the user's to edit.
+    A missing `[tool.fuzzfarm]` table is appended. An existing table is never edited; the function
+    then returns the line that the user has to add.
     """
     data = file.read_bytes() if file.exists() else b""
     text = text_of(data)

@@ -1,7 +1,7 @@
 """Handles Ctrl-C, SIGTERM and SIGHUP for every command, from its first line to its exit.
 
 By default a signal raises KeyboardInterrupt, so that `finally` blocks remove temporary folders and
-end child processes. After `hold`, a signal is only recorded, and the command ends in order.
+end child processes. After `hold`, a signal is only recorded, and the command shuts down gracefully.
 This module runs before all others, so it imports only modules that load at once.
 """
 
@@ -29,13 +29,14 @@ ENDING: tuple[int, ...] = (_signal.SIGINT, _signal.SIGTERM, _signal.SIGHUP)
 TICK_S = 0.02
 """Interval of the timer that runs after the first signal."""
 IMPORT_S = 2.0
-"""Time for which KeyboardInterrupt waits for an import, which might turn it into another error."""
+"""How long KeyboardInterrupt is delayed during an import, which might turn it into another
+error."""
 REPEAT_S = 0.5
 """A signal this soon after the last one is a duplicate, and must not interrupt the cleanup."""
 ORDERLY_S = 3.0
-"""Time for which no number of signals cuts an orderly end short."""
+"""How long after the first signal no further signal can abort a graceful shutdown."""
 BLOCKED_S = 3.0
-"""Time after which an interrupted command drops output that its reader does not take."""
+"""How long an interrupted command waits for a blocked stdout or stderr before discarding output."""
 
 
 class _State:
@@ -112,12 +113,15 @@ def _install(always: tuple[int, ...]) -> None:
     sys.unraisablehook = _raise_again
     for name in ("stdout", "stderr"):
         _survive_hangup(name)
-    # A command of the farm that starts another one blocks the signals until this point.
+    # When one fuzzfarm command starts another, it blocks these signals until this point.
     _signal.pthread_sigmask(_signal.SIG_UNBLOCK, ENDING)
 
 
 def _ignore() -> None:
-    """Keep the exit code: Python restores the default actions while it shuts down."""
+    """Ignore signals at exit, so that a late signal cannot change the exit code.
+
+    Python restores the default signal actions while it shuts down.
+    """
     _signal.setitimer(_signal.ITIMER_REAL, 0)
     for number in (*ENDING, _signal.SIGALRM):
         _signal.signal(number, _signal.SIG_IGN)

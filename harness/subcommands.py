@@ -1,4 +1,4 @@
-"""A command's verbs: modules of a package, each imported only when it is used."""
+"""A click group whose subcommands are modules that are imported only when they are used."""
 
 from __future__ import annotations
 
@@ -12,22 +12,24 @@ import click
 
 
 class Verbs(click.Group):
-    """Takes the verb `list` from `<package>.list`, and a name that Python has already (`import`)
-    from a module with `_` behind it. Rooms that the package does not know offer verbs by entry
-    points."""
+    """A group that loads the subcommand `list` from the module `<package>.list`.
+
+    For a Python keyword such as `import`, the module name ends in `_`. Other packages can add
+    subcommands through entry points.
+    """
 
     def __init__(
         self, *args: Any, package: str, verbs: Sequence[str], offers: str = "", **settings: Any
     ) -> None:
-        """`offers`: the group of entry points; none if empty."""
-        usual = {"help_option_names": ["-h", "--help"]}  # the verbs take it from their group
+        """Create the group. `offers` is the entry-point group of further subcommands, or ""."""
+        usual = {"help_option_names": ["-h", "--help"]}  # the subcommands inherit this setting
         super().__init__(*args, context_settings=usual, **settings)
         self._package = package
         self._verbs = verbs
         self._offers = offers
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
-        """The verbs, in the order in which they are used; those of other rooms last."""
+        """Return the subcommand names in workflow order, followed by those from entry points."""
         return [*self._verbs, *sorted(self._offered().keys() - set(self._verbs))]
 
     def get_command(
@@ -35,7 +37,7 @@ class Verbs(click.Group):
         ctx: click.Context,  # noqa: ARG002 - click's signature
         cmd_name: str,
     ) -> click.Command | None:
-        """The verb's command; None when there is no such verb."""
+        """Import and return the subcommand, or return None if it does not exist."""
         if cmd_name not in self._verbs:
             item = self._offered().get(cmd_name)
             return None if item is None else item.load()
@@ -46,8 +48,7 @@ class Verbs(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """The verb that the words begin with; UsageError with those like it when it is not
-        there."""
+        """Resolve the subcommand in `args`. Raise UsageError with suggestions if it is unknown."""
         name = args[0]
         if name.startswith("-") or ctx.resilient_parsing or self.get_command(ctx, name):
             return super().resolve_command(ctx, args)

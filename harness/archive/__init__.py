@@ -1,1 +1,1 @@
-"""Corpus between runs: packs in a folder or a bucket, and what this home has."""
+"""Stores the corpus between runs, as packs in a remote (a folder or an S3 bucket)."""

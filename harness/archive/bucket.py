@@ -1,4 +1,4 @@
-"""A place in a bucket of an S3-compatible server, by way of obstore."""
+"""A corpus remote in a bucket of an S3-compatible server, accessed through obstore."""
 
 from __future__ import annotations
 
@@ -14,23 +14,25 @@ from fuzzfarm.targets.support.errors import FarmError
 SCHEME: Final = "s3://"
 LOGIN: Final = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
 ENDPOINTS: Final = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-"""Variables that name another server than Amazon's, the first that is set."""
+"""The variables that can name a server other than Amazon's. The first one that is set is used."""
 CONNECT: Final = "10s"
 REQUEST: Final = "300s"
-"""Time for one request, in which a pack of many megabytes has to pass."""
+"""The timeout for one request, which may have to transfer a pack of many megabytes."""
 RETRIES: Final = 4
 
 
 class Bucket:
-    """The place that is `s3://BUCKET/PREFIX`: endpoint, login and region come from the variables
-    that are usual for S3."""
+    """The remote `s3://BUCKET/PREFIX`.
+
+    The endpoint, credentials and region come from the standard AWS environment variables.
+    """
 
     def __init__(self, text: str) -> None:
         self.label = text.rstrip("/")
         bucket, _, prefix = text.removeprefix(SCHEME).strip("/").partition("/")
         if not bucket:
             raise FarmError(f"{text} names no bucket: write s3://BUCKET/PREFIX")
-        # Without a login the library asks the addresses at which clouds give one to their machines.
+        # Without credentials, obstore would query the metadata endpoints of cloud providers.
         if missing := [name for name in LOGIN if not os.environ.get(name)]:
             raise FarmError(f"{text} needs a login: set {' and '.join(missing)}")
         with needed("s3", f"{SCHEME}…"):
@@ -40,7 +42,7 @@ class Bucket:
         settings: dict[str, Any] = {"endpoint": endpoint} if endpoint else {}
         self._bucket, self._server = bucket, endpoint or "Amazon S3"
         self._library: Any = obstore
-        # What the library raises for lack of an object is not the error that it has for that.
+        # For a missing object, obstore raises FileNotFoundError instead of its NotFoundError.
         self._missing = (exceptions.NotFoundError, FileNotFoundError)
         self._errors = (exceptions.BaseError, OSError)
         try:
@@ -59,7 +61,7 @@ class Bucket:
             raise self._refuses(error) from error
 
     def sizes(self) -> Mapping[str, int]:
-        """Objects right below the prefix; a request for each thousand of them."""
+        """Return the size of each object directly under the prefix, with one request per 1,000."""
         try:
             found = self._library.list_with_delimiter(self._store)["objects"]
         except self._errors as error:
@@ -67,7 +69,7 @@ class Bucket:
         return {item["path"].rpartition("/")[2]: int(item["size"]) for item in found}
 
     def read(self, name: str) -> bytes:
-        """The content of an object, in one request: not all servers know parts of one."""
+        """Return an object's content, in one request because not all servers support ranges."""
         try:
             return bytes(self._library.get(self._store, name).bytes())
         except self._missing as error:
@@ -76,24 +78,24 @@ class Bucket:
             raise self._refuses(error) from error
 
     def write(self, name: str, data: bytes) -> None:
-        """A new object, in one request."""
+        """Upload a new object in one request."""
         try:
             self._library.put(self._store, name, data, use_multipart=False)
         except self._errors as error:
             raise self._refuses(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
-        """Remove objects, a thousand in one request."""
+        """Remove objects, up to 1,000 per request."""
         try:
             if all_ := list(names):
                 self._library.delete(self._store, all_)
         except self._missing:
-            return  # another writer was faster
+            return  # another writer has already removed them
         except self._errors as error:
             raise self._refuses(error) from error
 
     def _refuses(self, error: Exception) -> UnreachableError:
-        """The error as one line: the library writes addresses and its own state into it."""
+        """Convert an obstore error to one line, without the URLs and internal state in its text."""
         text = str(error)
         status = re.search(r"status code: (\d+) ?([A-Za-z ]*)", text)
         match status[1] if status else "":

@@ -6,8 +6,8 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 class GoneError(Exception):
-    """An object that was listed is not there any more: somebody merged or removed it."""
+    """A listed object does not exist any more, because another writer merged or removed it."""
 
 
 class UnreachableError(FarmError):
-    """The error for a place that cannot be read or written, with the reason."""
+    """A remote cannot be read or written. The message gives the reason."""

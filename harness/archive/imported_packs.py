@@ -1,6 +1,7 @@
-"""Packs that a home has taken in: their inputs were all here once, so one that is not was removed.
+"""Records which packs a state directory has imported.
 
-`<home>/corpus/.packs` has a line for each: its name, and `damaged` behind it where only a part of
+If an input of such a pack is missing locally, it must have been removed on purpose.
+`<home>/corpus/.packs` has one line for each pack: its name, followed by `damaged` if only part of
 it could be read.
 """
 
@@ -17,7 +18,7 @@ _LINE = re.compile(r"^([0-9a-f]{64})( damaged)?$", re.MULTILINE)
 
 
 def read(home: Home) -> dict[str, bool]:
-    """Names of the packs, each with whether it was whole."""
+    """Return the names of the imported packs, each with whether it was intact."""
     with contextlib.suppress(FileNotFoundError):
         text = _path(home).read_text(encoding="ascii", errors="replace")
         return {name: not damaged for name, damaged in _LINE.findall(text)}
@@ -25,7 +26,7 @@ def read(home: Home) -> dict[str, bool]:
 
 
 def note(home: Home, names: Iterable[str], *, whole: bool = True) -> None:
-    """Add packs; what is said last of one counts."""
+    """Record packs as imported. The latest entry for a pack overrides earlier ones."""
     lines = [f"{name}{'' if whole else ' damaged'}\n" for name in names]
     if lines:
         _path(home).parent.mkdir(exist_ok=True)

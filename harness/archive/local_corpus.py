@@ -1,4 +1,4 @@
-"""The corpora that a home keeps, as files and ledgers: what is there, and how more is taken in."""
+"""Reads the corpora and corpus indexes of a state directory, and imports inputs into them."""
 
 from __future__ import annotations
 
@@ -31,15 +31,15 @@ _SHA256 = re.compile(r"[0-9a-f]{64}")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class File:
-    """An input of a corpus as the file system sees it."""
+    """The size and modification time of a corpus input."""
 
     size_bytes: int
     time_s: float
-    """When it was written, Unix seconds."""
+    """The Unix time at which the input was written."""
 
 
 def keys(home: Home) -> list[Key]:
-    """The corpora of a home that have a folder, in order."""
+    """Return the sorted keys of the corpora that have a folder in the state directory."""
     targets = _folders(home.root / "corpus")
     found = (Key(target.name, check.name) for target in targets for check in _folders(target))
     return sorted(key for key in found if is_folder(key.target) and is_folder(key.check))
@@ -52,7 +52,7 @@ def _folders(path: pathlib.Path) -> list[pathlib.Path]:
 
 
 def files(home: Home, key: Key) -> dict[str, File]:
-    """The inputs of a corpus by name; what a run has not taken in yet is none."""
+    """Return the inputs of a corpus by name, ignoring files not yet named by their SHA-256."""
     found: dict[str, File] = {}
     with contextlib.suppress(FileNotFoundError), os.scandir(folder(home, key)) as entries:
         for entry in entries:
@@ -65,17 +65,17 @@ def files(home: Home, key: Key) -> dict[str, File]:
 
 
 def folder(home: Home, key: Key) -> pathlib.Path:
-    """Folder with the inputs of a corpus."""
+    """Return the folder that contains the inputs of a corpus."""
     return home.corpus(key.target, key.check)
 
 
 def claims(home: Home, key: Key) -> pathlib.Path:
-    """Folder with the ledgers of a corpus, one for each subject."""
+    """Return the folder that contains the indexes of a corpus, one for each subject."""
     return folder(home, key).parent / ".claims" / key.check
 
 
 def ledgers(home: Home, key: Key) -> dict[str, Mapping[str, str]]:
-    """Verdicts on the inputs of a corpus: by name of the subject's ledger, then of the input."""
+    """Return the verdicts on the inputs of a corpus, by corpus index and then by input name."""
     with contextlib.suppress(FileNotFoundError):
         return {
             path.name: _verdicts(path)
@@ -92,7 +92,7 @@ def _verdicts(path: pathlib.Path) -> Mapping[str, str]:
 
 
 def letters(told: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
-    """Letters for the verdicts on one input, by name of the ledger, as a pack has them."""
+    """Return each corpus index's verdict on one input, as the character that a pack stores."""
     return {
         ledger: verdicts[name] or CLAIMED_LETTER
         for ledger, verdicts in told.items()
@@ -101,7 +101,7 @@ def letters(told: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
 
 
 def content(home: Home, key: Key, name: str) -> bytes | None:
-    """An input; None when it is gone, damaged, or too large to travel."""
+    """Return an input's content, or None if it is missing, damaged or too large for a pack."""
     try:
         data = read_plain(os.fspath(folder(home, key) / name), INPUT_BYTES)
     except OSError:
@@ -110,9 +110,9 @@ def content(home: Home, key: Key, name: str) -> bytes | None:
 
 
 def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
-    """Store an input under its name, the SHA-256 of `data`; whether it was new.
+    """Store an input at `path`, which is named by its SHA-256, and return whether it was new.
 
-    `time_s`: when it was first written, Unix seconds, if that was before now.
+    If given, `time_s` is the Unix time at which the input was first written.
     """
     if path.exists():
         return False
@@ -124,10 +124,10 @@ def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
 
 
 class Intake:
-    """Takes inputs with their verdicts into the corpora of a home; `close` it at the end.
+    """An importer of inputs and their verdicts into a state directory. Call `close` at the end.
 
-    What this home measured itself counts more than what others did, and an input that it measured
-    and removed is not brought back.
+    Local measurements take precedence over imported ones. An input that was measured and removed
+    locally is not restored.
     """
 
     def __init__(self, home: Home) -> None:
@@ -135,12 +135,12 @@ class Intake:
         self._ledgers: dict[Key, dict[str, Mapping[str, str]]] = {}
         self._names: dict[Key, set[str]] = {}
         self._said: dict[Key, dict[str, dict[str, str]]] = {}
-        """New verdicts as letters, by corpus, ledger and input."""
+        """The new verdicts as characters, by corpus, corpus index and input."""
         self.new = self.new_bytes = 0
-        """Inputs that this home did not have, and their size."""
+        """The number and total size of the inputs that were new."""
 
     def has(self, key: Key, name: str) -> bool:
-        """Whether nothing would be gained by the input."""
+        """Return whether the input is already stored, or is known to add no coverage."""
         if key not in self._names:
             self._names[key] = set(files(self._home, key))
             self._ledgers[key] = ledgers(self._home, key)
@@ -150,7 +150,7 @@ class Intake:
         return bool(told) and all(verdict == IDLE for verdict in told)
 
     def take(self, item: Item) -> None:
-        """Store an input, whose content fits its name, unless it is known."""
+        """Store an input unless it is known, and merge its verdicts. Its hash must be verified."""
         known = self.has(item.key, item.name)
         if item.data is not None and not known:
             path = folder(self._home, item.key) / item.name
@@ -166,7 +166,7 @@ class Intake:
                 said[item.name] = letter
 
     def close(self) -> None:
-        """Write the verdicts down."""
+        """Write the new verdicts to the corpus indexes."""
         for key, said in self._said.items():
             place = Claims(claims(self._home, key))
             place.prepare()
@@ -181,7 +181,7 @@ class Intake:
 
 
 def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
-    """These inputs of a corpus with their verdicts; those that cannot travel are left out."""
+    """Yield the named inputs with their verdicts, skipping missing, damaged and oversized ones."""
     there, told = files(home, key), ledgers(home, key)
     for name in names:
         data = content(home, key, name) if name in there else None

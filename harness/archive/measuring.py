@@ -1,4 +1,4 @@
-"""Has a subject run a whole corpus once, and hears which inputs reach what the others do not."""
+"""Runs a whole corpus on a subject, to find out which inputs add coverage."""
 
 from __future__ import annotations
 
@@ -20,16 +20,15 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 MOST_DEATHS: Final = 30
-"""Inputs that end their process, after which a corpus is left as it is."""
+"""The number of inputs that may crash the process before the measurement is abandoned."""
 START_LIMIT_S: Final = 120.0
-"""Wall seconds for the import of the subject."""
+"""The time limit for importing the subject, in wall-clock seconds."""
 LOOK_S: Final = 1.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reach:
-    """Verdicts of a subject on a corpus. The features are those of the inputs that were said to be
-    needed, and of all."""
+    """A subject's verdicts on a corpus, and the feature counts of the needed and of all inputs."""
 
     verdicts: dict[str, str]
     needed_features: int
@@ -39,11 +38,11 @@ class Reach:
 def measure(
     job: Job, store: pathlib.Path, needed: Iterable[str], passed_over: Collection[str]
 ) -> Reach:
-    """Run the inputs in the folder `store` in a clean process, those in `needed` first, and those
-    in `passed_over` not at all.
+    """Run the inputs in the folder `store` in a clean process, and return their verdicts.
 
-    An input that ends the process is `SPENT`, and the others begin anew. FarmError where the job
-    cannot run.
+    The inputs in `needed` run first, and those in `passed_over` are skipped. An input that crashes
+    the process is marked `SPENT`, and the measurement restarts without it. Raise FarmError if the
+    job cannot run.
     """
     deadly: dict[str, str] = {}
     needed = {*needed}

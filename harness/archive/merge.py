@@ -1,4 +1,4 @@
-"""Brings the corpora of other homes into this one: their inputs, and what subjects made of them."""
+"""Merges the corpus inputs and verdicts of other state directories into this one."""
 
 from __future__ import annotations
 
@@ -12,8 +12,11 @@ from fuzzfarm.targets.support.errors import FarmError
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Merged:
-    """Harvest from one home: `inputs` are those it has, `new` those that were not here; what is
-    damaged there, or too large, is `left_out`."""
+    """The result of merging one state directory.
+
+    `inputs` counts its inputs, `new` those that were added here, and `left_out` those that were
+    damaged or too large.
+    """
 
     home: str
     inputs: int
@@ -22,7 +25,7 @@ class Merged:
 
 
 def opened(path: pathlib.Path) -> Home:
-    """Another home, for reading; FarmError when the folder is none."""
+    """Open another state directory for reading. Raise FarmError if the folder is not one."""
     home = find_home(path)
     if not any((home.root / name).is_dir() for name in ("corpus", "crashes")):
         raise FarmError(
@@ -33,7 +36,7 @@ def opened(path: pathlib.Path) -> Home:
 
 
 def merge(home: Home, other: Home) -> Merged:
-    """Take in what `other` keeps; it is not changed."""
+    """Copy the corpora of `other` into `home`, without modifying `other`."""
     intake = local_corpus.Intake(home)
     inputs = came = 0
     for key in local_corpus.keys(other):

@@ -1,9 +1,9 @@
-"""A pack: many inputs in one immutable object, with an index of them before. Pure.
+"""The pack format: many inputs and their index in one immutable object. This module does no I/O.
 
-It begins with `HEAD`: a mark, the version of the format and the size of the index. The index is
-packed JSON, the inputs behind it are one packed stream, in the order of the index. Whoever reads
-one trusts nothing: names must be hashes that fit, sizes are bounded, none of it becomes a path
-before `_read_part` has checked it.
+A pack starts with `HEAD`: a magic number, the format version and the size of the index. The index
+follows as compressed JSON, and then the inputs as one compressed stream in index order. Packs are
+untrusted: names must be hashes of the content, sizes are bounded, and no value is used as a path
+before `_read_part` has validated it.
 """
 
 from __future__ import annotations
@@ -19,31 +19,37 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 VERSION: Final = 1
-"""Version of the format. Fields may be added to the index within one; older ones are read."""
+"""The format version.
+
+New index fields do not require a new version, and older ones stay readable.
+"""
 MARK: Final = b"FUZZPACK"
 HEAD: Final = struct.Struct(">8sII")
-"""`MARK`, the version, and the size of the packed index in bytes."""
+"""The header: `MARK`, the version, and the size of the compressed index in bytes."""
 INPUT_BYTES: Final = 16 << 20
-"""Size of the largest input."""
+"""The maximum size of an input."""
 PACK_BYTES: Final = 16 << 20
-"""A pack is closed once its inputs have so many bytes, unpacked."""
+"""The uncompressed size of inputs at which a pack is full."""
 PACK_INPUTS: Final = 50_000
-"""Number of inputs after which it is closed as well."""
+"""The number of inputs at which a pack is full."""
 INDEX_BYTES: Final = 64 << 20
-"""Size of the largest index, unpacked."""
+"""The maximum uncompressed size of an index."""
 MOST_BYTES: Final = 2 * (PACK_BYTES + INPUT_BYTES)
-"""Size of the largest object that is read at all."""
+"""The maximum size of an object that is read from a remote."""
 PIECE_BYTES: Final = 1 << 16
-"""Bytes of a pack that are unpacked at a time."""
+"""The number of bytes of a pack that are decompressed at a time."""
 ELSEWHERE: Final = -1
-"""Size of an input that is in another pack: only what subjects make of it is new."""
+"""The size that marks an input whose content is in another pack, so that only verdicts are new."""
 UNKNOWN: Final = "."
-"""Letter for an input that a ledger says nothing of."""
+"""The character for an input on which a corpus index has no verdict."""
 CLAIMED_LETTER: Final = "?"
-"""Letter for the verdict `corpus_index.CLAIMED`, which is empty."""
+"""The character for the verdict `corpus_index.CLAIMED`, which is an empty string."""
 WEIGHT: Final = {letter: weight for weight, letter in enumerate(".?-!+")}
-"""Order of verdicts on an input, the one that stays last: one machine may need what adds nothing on
-another, and one that was tried again and passed is not set aside any more."""
+"""The precedence of conflicting verdicts on an input; the highest wins.
+
+One machine may need an input that adds nothing on another, and an excluded input that later passed
+is included again.
+"""
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 _FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+-]{0,99}")
@@ -52,16 +58,16 @@ _LETTERS = re.compile(r"[-+!?.]*")
 
 
 class DamagedError(Exception):
-    """Why a pack, or a part of it, cannot be read: one line."""
+    """A pack, or a part of it, cannot be read. The message gives the reason in one line."""
 
 
 class LaterError(DamagedError):
-    """The error for a pack of a later format: it is sound, but not for this version."""
+    """A pack has a newer format than this version of fuzzfarm can read."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
 class Key:
-    """Name of a corpus of a home: `corpus/<target>/<check>`."""
+    """The key of the corpus in `corpus/<target>/<check>` of a state directory."""
 
     target: str
     check: str
@@ -72,15 +78,15 @@ class Key:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Part:
-    """Part of a pack that is of one corpus; all but `verdicts` have an item for each input."""
+    """The index entries of one corpus in a pack. Each sequence has one item for each input."""
 
     names: tuple[str, ...]
     sizes: tuple[int, ...]
-    """Bytes; `ELSEWHERE` where the pack has only verdicts."""
+    """The size of each input in bytes, or `ELSEWHERE` if the pack has only its verdicts."""
     times: tuple[int, ...]
-    """When the input was written first, Unix seconds."""
+    """The Unix time at which each input was first written."""
     verdicts: Mapping[str, str]
-    """Name of a ledger → a letter for each input."""
+    """For each corpus index, a string with one verdict character for each input."""
 
 
 Index = Mapping[Key, Part]
@@ -88,8 +94,10 @@ Index = Mapping[Key, Part]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Item:
-    """An input on its way into a pack. `data` is None where the pack needs only its verdicts, by
-    ledger, as letters."""
+    """An input in a pack, with a verdict character for each corpus index.
+
+    `data` is None if the pack carries only the verdicts.
+    """
 
     key: Key
     name: str
@@ -99,17 +107,17 @@ class Item:
 
 
 def is_folder(name: str) -> bool:
-    """Whether a target or a check may be called so in a pack."""
+    """Return whether `name` is allowed as the name of a target or a check in a pack."""
     return _FOLDER.fullmatch(name) is not None
 
 
 def is_ledger(name: str) -> bool:
-    """Whether a file beside a corpus is the ledger of a subject, by its name."""
+    """Return whether `name` is a valid file name for a subject's corpus index."""
     return _LEDGER.fullmatch(name) is not None
 
 
 def packed(items: Iterable[Item]) -> Iterator[tuple[bytes, Index]]:
-    """Packs of these inputs, each with its index; one at a time is in memory."""
+    """Yield packs of these inputs, each with its index. Only one pack is in memory at a time."""
     waiting: list[Item] = []
     size = 0
     for item in items:
@@ -139,8 +147,8 @@ def _pack(items: list[Item]) -> tuple[bytes, Index]:
         }
         for key, part in index.items()
     ]
-    # No two packs are the same object: one that somebody removes, because what it had is in a new
-    # one, can never be the one that somebody else has just written.
+    # The random field makes every pack unique. Otherwise a writer that removes a merged pack could
+    # delete an identical pack that another writer has just uploaded.
     text = json.dumps({"made": secrets.token_hex(8), "corpora": records}, separators=(",", ":"))
     head = zlib.compress(text.encode("ascii"))
     body = zlib.compressobj()
@@ -162,9 +170,9 @@ def _part(items: list[Item]) -> Part:
 
 
 def index_end(beginning: bytes) -> int:
-    """End of the index of a pack, in bytes from its beginning, given at least its head.
+    """Return the offset at which the index of a pack ends, given at least the pack's header.
 
-    DamagedError when it is no pack, or one of a later format.
+    Raise DamagedError if the data is not a pack or has a newer format.
     """
     if len(beginning) < HEAD.size:
         raise DamagedError("it is cut off")
@@ -179,7 +187,7 @@ def index_end(beginning: bytes) -> int:
 
 
 def read_index(beginning: bytes) -> Index:
-    """The index of a pack, given that much of it at least; DamagedError when it is not sound."""
+    """Parse the index from the beginning of a pack. Raise DamagedError if it is invalid."""
     end = index_end(beginning)
     try:
         unpacker = zlib.decompressobj()
@@ -194,7 +202,7 @@ def read_index(beginning: bytes) -> Index:
 
 
 def _read_part(record: Any) -> tuple[Key, Part]:
-    """A corpus of the index; ValueError for anything that no farm would write."""
+    """Validate and return the index entry of one corpus. Raise ValueError if it is invalid."""
     key = Key(record["target"], record["check"])
     names, sizes, times = (tuple(record[name]) for name in ("names", "sizes", "times"))
     verdicts = dict(record["verdicts"])
@@ -214,8 +222,11 @@ def _read_part(record: Any) -> tuple[Key, Part]:
 
 
 def items_of(pack: bytes, index: Index) -> Iterator[Item]:
-    """The inputs of a pack, each checked against its name; DamagedError at the end, or where it
-    cannot go on, if there is one that does not fit."""
+    """Yield the inputs of a pack whose content matches their hash.
+
+    If any input does not match, raise DamagedError after the last one. If the stream cannot be
+    decompressed, raise DamagedError at that point.
+    """
     stream = _Stream(pack, index_end(pack))
     damaged = 0
     for key, part in index.items():
@@ -238,7 +249,7 @@ def items_of(pack: bytes, index: Index) -> Iterator[Item]:
 
 
 class _Stream:
-    """Unpacks what is behind the index, in pieces: it never holds more than was asked for."""
+    """A reader that decompresses the inputs after the index, never more than was requested."""
 
     def __init__(self, pack: bytes, start: int) -> None:
         self._pack, self._at = pack, start
@@ -246,7 +257,7 @@ class _Stream:
         self._rest = b""
 
     def read(self, size: int) -> bytes:
-        """The next `size` bytes; fewer at the end."""
+        """Return the next `size` bytes, or fewer at the end of the stream."""
         pieces: list[bytes] = []
         while size and not self._unpacker.eof:
             if not self._rest:

@@ -1,7 +1,7 @@
-"""Makes corpora smaller without losing a feature: inputs go that no subject needs.
+"""Minimizes a corpus without losing coverage, by removing the inputs that no subject needs.
 
-A subject measures all of a corpus, smallest inputs first. Then a clean process runs those that it
-needs, and the others behind them: only where these reach nothing more, they may go.
+Each subject first measures the whole corpus, smallest inputs first. A clean process then runs the
+needed inputs, followed by all others. Those others are removed only if they add no coverage.
 """
 
 from __future__ import annotations
@@ -20,14 +20,17 @@ from fuzzfarm.harness.runs.corpora import reader_of
 from fuzzfarm.harness.runs.corpus_claims import Claims
 
 ROUNDS: Final = 5
-"""Number of tries of inputs behind those that are needed. What one reaches may depend on what ran
-before it: each time a few more may turn out to be needed."""
+"""The maximum number of verification passes.
+
+An input's coverage may depend on the inputs before it, so each pass can find a few more needed
+inputs.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Proof:
-    """Inputs that a subject needs of a corpus, and the features that it reaches with all inputs and
-    with those alone."""
+    """The number of inputs that a subject needs, and its feature counts before and after
+    pruning."""
 
     subject: str
     needed: int
@@ -37,7 +40,7 @@ class Proof:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pruned:
-    """A corpus before and after."""
+    """The size of a corpus before and after pruning."""
 
     target: str
     check: str
@@ -49,9 +52,9 @@ class Pruned:
 
 
 def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
-    """Remove from a corpus what none of its subjects needs; `jobs` are those that measure now.
+    """Measure a corpus with `jobs`, and remove the inputs that none of its subjects needs.
 
-    What another subject needs, or has not measured, stays; so does what is set aside.
+    An input is kept if another subject needs it, has not measured it, or has excluded it.
     """
     claims = Claims(local_corpus.claims(home, key))
     claims.prepare()
@@ -85,7 +88,7 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
 def _needs(
     home: Home, key: Key, job: Job, known: Mapping[str, str]
 ) -> tuple[Mapping[str, str], Proof]:
-    """Needs of the subject, measured anew; an input that it set aside is not run."""
+    """Measure again which inputs the subject needs. Inputs that it excluded are not run."""
     store = local_corpus.folder(home, key)
     spent = [name for name, verdict in known.items() if verdict == SPENT]
     reach = measure(job, store, (), spent)
@@ -99,7 +102,7 @@ def _needs(
         if not more:
             break
     else:
-        needed |= more  # by chance, a subject may go another way each time
+        needed |= more  # a nondeterministic subject may take different paths each time
     verdicts |= {name: NEEDED if name in needed else IDLE for name in verdicts}
     verdicts |= {name: SPENT for name, verdict in reach.verdicts.items() if verdict == SPENT}
     proof = Proof(reader_of(job), len(needed), reach.all_features, reach.needed_features)

@@ -1,4 +1,4 @@
-"""Brings a corpus back from the places where runs left it, and tells whether all of it came."""
+"""Restores a corpus from remotes, and reports whether it is complete."""
 
 from __future__ import annotations
 
@@ -23,20 +23,21 @@ from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, told
 from fuzzfarm.harness.home import Home
 
 TRIES: Final = 10
-"""Number of times that a place is looked at again because its packs are being merged."""
+"""The maximum number of times that a remote is listed while another writer merges its packs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pulled:
-    """Outcome of a pull from one place, in inputs.
+    """The result of a pull from one remote, as numbers of inputs.
 
-    `expected` are those that the place has or remembers, `restored` those that are here now.
-    The rest is `lost`, when a pack names them and cannot be read, or `shrunk`: no pack has them.
+    `expected` counts the inputs that the remote contains or has recorded, and `restored` counts
+    those that were received. The others are `lost` if they are in an unreadable pack, and `shrunk`
+    if they are in no pack.
     """
 
     place: str
     found: bool = False
-    """Whether there was a corpus at all, be it an empty one."""
+    """Whether the remote had a corpus, even an empty one."""
     expected: int = 0
     restored: int = 0
     new: int = 0
@@ -46,14 +47,14 @@ class Pulled:
 
     @property
     def whole(self) -> bool:
-        """Whether there was a corpus, and all of it came."""
+        """Whether the remote had a corpus and all of it was restored."""
         return self.found and not (self.lost or self.shrunk or self.problems)
 
 
 def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) -> Pulled:
-    """Take in the first place that gives all that it should; `tell` hears of each that was tried.
+    """Pull from each remote until one has a complete corpus, and call `tell` with each result.
 
-    Where none does, what came of all of them counts together.
+    If no remote is complete, return the best result, with the new inputs of all remotes added up.
     """
     tried: list[Pulled] = []
     for place in places:
@@ -67,7 +68,7 @@ def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) ->
 
 
 class _Pull:
-    """One pull from one place."""
+    """One pull from one remote."""
 
     def __init__(self, home: Home, place: Place) -> None:
         self._home = home
@@ -81,7 +82,7 @@ class _Pull:
         self._problems: dict[str, DamagedError] = {}
 
     def run(self) -> Pulled:
-        """Take in what the place has; when it stops answering, what came until then."""
+        """Import the remote's packs. If the remote becomes unreachable, keep what has arrived."""
         broken: tuple[str, ...] = ()
         try:
             self._take_until_quiet()
@@ -102,7 +103,7 @@ class _Pull:
         )
 
     def _take_until_quiet(self) -> None:
-        """Look again while a writer may have replaced packs since they were listed."""
+        """Import the packs, and repeat while a writer may have replaced some since the listing."""
         before = None
         for _ in range(TRIES):
             self._held.look()
@@ -114,13 +115,13 @@ class _Pull:
             before = now
 
     def _shrunk(self) -> int:
-        """Number of inputs that the packs name less than the place remembers."""
+        """Return how many fewer inputs the packs list than the remote's tally records."""
         remembered = self._tally.inputs if self._tally else {}
         named = collections.Counter(key for key, _ in self._named)
         return sum(max(number - named[key], 0) for key, number in remembered.items())
 
     def _take_all(self) -> None:
-        """Take in each pack that was not; a damaged one is read twice, as lines fail too."""
+        """Import each remaining pack. A damaged one is read twice, in case the transfer failed."""
         for name in [name for name in self._held.packs if name not in self._done]:
             for _ in range(2):
                 try:
@@ -130,7 +131,7 @@ class _Pull:
                 except DamagedError as error:
                     self._problems[name] = error
                 except GoneError:
-                    break  # its inputs are in a new one, which the next look finds
+                    break  # its inputs are in a new pack, which the next listing finds
             else:
                 self._done.add(name)
 
@@ -152,7 +153,7 @@ class _Pull:
         self._done.add(name)
 
     def _note(self) -> None:
-        """Write down which packs this home has taken in; a later version will read its own."""
+        """Record the imported packs. Packs of a newer format are left for a newer fuzzfarm."""
         damaged = {
             name for name, error in self._problems.items() if not isinstance(error, LaterError)
         }

@@ -1,4 +1,4 @@
-"""Brings what a home keeps to a place where other machines, and later runs, find it."""
+"""Uploads the corpora of a state directory to a remote, for other machines and later runs."""
 
 from __future__ import annotations
 
@@ -23,21 +23,24 @@ from fuzzfarm.harness.archive.remote_contents import Holdings, told
 from fuzzfarm.harness.home import Home
 
 ROUNDS: Final = 20
-"""Number of times that a place is looked at again because others write there as well."""
+"""The maximum number of times that a remote is listed while other writers keep changing it."""
 SMALL_BYTES: Final = 2 << 20
-"""A smaller pack is merged with others."""
+"""The size below which a pack is merged with other small packs."""
 MOST_SMALL: Final = 4
-"""Once there are more of them: reading a place takes a request for each pack."""
+"""The number of small packs above which they are merged, because each pack costs a request."""
 Input = tuple[Key, str]
-"""An input by corpus and name."""
+"""An input, identified by its corpus and its name."""
 Verdicts = dict[Key, dict[str, dict[str, str]]]
-"""Letters by corpus, input and ledger."""
+"""Verdict characters by corpus, input and corpus index."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pushed:
-    """Outcome of a push: `there` are the inputs of the place afterwards, `sent` those that it did
-    not have, `removed` those that it has no more, `left_out` are damaged or too large."""
+    """The result of a push.
+
+    `there` counts the inputs in the remote afterwards, `sent` the new ones, `removed` the pruned
+    ones, and `left_out` the local ones that are damaged or too large.
+    """
 
     there: int
     sent: int
@@ -47,8 +50,11 @@ class Pushed:
 
 
 class Push:
-    """One push of `home` to `place`. With `prune`, inputs go from the place that this home had from
-    there, or brought there, and has removed since."""
+    """One push from the state directory `home` to the remote `place`.
+
+    With `prune`, it also removes the inputs that were pulled from or pushed to the remote and then
+    removed locally.
+    """
 
     def __init__(self, home: Home, place: Place, *, prune: bool) -> None:
         self._home = home
@@ -58,8 +64,10 @@ class Push:
         self._left_out: set[Input] = set()
 
     def run(self) -> Pushed:
-        """Push until nobody else changed anything meanwhile: what was there when this writer looked
-        may have been removed by one that relied on something else."""
+        """Push, and repeat until no other writer has changed the remote in the meantime.
+
+        A concurrent writer may have removed a pack that this push relied on.
+        """
         held, before, seen = self._held, set[Input](), None
         for _ in range(ROUNDS):
             held.look()
@@ -96,8 +104,11 @@ class Push:
         held.settle(stale)
 
     def _stale(self) -> set[str]:
-        """Packs that the home replaces: damaged ones, of which it has what could be read, and those
-        with inputs that it removed."""
+        """Return the packs that this push replaces.
+
+        These are damaged packs whose readable part was imported and, when pruning, packs with
+        inputs that were removed locally.
+        """
         known = imported_packs.read(self._home)
         stale = {name for name in self._held.packs if known.get(name) is False}
         if self._prune:
@@ -115,7 +126,7 @@ class Push:
         return stale
 
     def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[Item]:
-        """Inputs that are in none of these packs, and verdicts that say more than theirs."""
+        """Yield the inputs that none of these packs has, and verdicts that override the packs'."""
         there = _all(relied.values())
         for key in local_corpus.keys(self._home):
             told = local_corpus.ledgers(self._home, key)
@@ -139,7 +150,8 @@ class Push:
                 yield Item(key, name, data, int(file.time_s), letters)
 
     def _merge(self, names: list[str], verdicts: Verdicts) -> set[str]:
-        """Write what is in these packs into few new ones; returns those that can go."""
+        """Rewrite these packs as a few new ones, and return the names of those that can be
+        removed."""
         merged: set[str] = set()
         new = [
             self._held.add(pack, index)
@@ -153,7 +165,8 @@ class Push:
     def _contents(
         self, names: list[str], verdicts: Verdicts, done: Callable[[str], None]
     ) -> Iterator[Item]:
-        """All that is in these packs, each input once; `done` is called for what was read whole."""
+        """Yield each input of these packs once, and call `done` for each pack that was fully
+        read."""
         given: set[Input] = set()
         only_said: dict[Input, int] = {}
         for pack in names:
@@ -168,14 +181,15 @@ class Push:
                         yield dataclasses.replace(item, verdicts=letters)
                 done(pack)
             except (DamagedError, GoneError):
-                continue  # it stays for `pull` to tell of; or another writer has merged it
+                # `pull` reports a damaged pack, and a missing one was merged by another writer.
+                continue
         for (key, name), time_s in only_said.items():
             if (key, name) not in given:
                 yield Item(key, name, None, time_s, verdicts[key][name])
 
 
 def joined(indexes: Iterable[Index]) -> Verdicts:
-    """Verdicts of several packs on each input, joined."""
+    """Return the verdicts of several packs on each input, merged by precedence."""
     found: Verdicts = {}
     for index in indexes:
         for key, part in index.items():
@@ -190,7 +204,7 @@ def joined(indexes: Iterable[Index]) -> Verdicts:
 
 
 def contents(index: Index) -> Iterator[Input]:
-    """The inputs whose content is in a pack."""
+    """Yield the inputs whose content is in the pack with this index."""
     for key, part in index.items():
         for name, size in zip(part.names, part.sizes, strict=True):
             if size != ELSEWHERE:

@@ -1,4 +1,4 @@
-"""Place of packs between runs: a folder, or a bucket of an S3-compatible server."""
+"""Corpus remotes, which store packs between runs: a folder or an S3-compatible bucket."""
 
 from __future__ import annotations
 
@@ -17,33 +17,36 @@ POSSIBLE = "a place is a folder, or s3://BUCKET/PREFIX"
 
 
 class Place(Protocol):
-    """A flat set of objects, each written once and whole. UnreachableError where it refuses."""
+    """A corpus remote: a flat set of objects, each of which is written once and atomically.
+
+    The methods raise UnreachableError if the remote cannot be accessed.
+    """
 
     label: str
-    """Name of the place in messages."""
+    """The name of the remote in messages."""
 
     def sizes(self) -> Mapping[str, int]:
-        """The objects that are there now, by name, with their sizes in bytes."""
+        """Return the size in bytes of each object, by name."""
 
     def read(self, name: str) -> bytes:
-        """All of an object; GoneError when it is gone."""
+        """Return the content of an object. Raise GoneError if it does not exist."""
 
     def write(self, name: str, data: bytes) -> None:
         """Store a new object."""
 
     def remove(self, names: Iterable[str]) -> None:
-        """Remove objects; those that are gone already are no mistake."""
+        """Remove objects, and ignore those that do not exist."""
 
 
 class Folder:
-    """The place that is a folder of this machine, made with the first object."""
+    """A remote in a local folder, which is created when the first object is written."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self.label = os.fspath(path)
         self._path = path
 
     def sizes(self) -> Mapping[str, int]:
-        """Plain files by name; none when there is no folder."""
+        """Return the size of each regular file by name, or nothing if the folder does not exist."""
         try:
             with os.scandir(self._path) as found:
                 return {
@@ -57,7 +60,7 @@ class Folder:
             raise self._refuses(error) from error
 
     def read(self, name: str) -> bytes:
-        """The content of a file."""
+        """Return the content of a file."""
         try:
             return (self._path / name).read_bytes()
         except FileNotFoundError as error:
@@ -66,7 +69,7 @@ class Folder:
             raise self._refuses(error) from error
 
     def write(self, name: str, data: bytes) -> None:
-        """A new file, seen whole or not at all."""
+        """Write a new file atomically."""
         try:
             self._path.mkdir(parents=True, exist_ok=True)
             write_atomic(self._path / name, data)
@@ -74,7 +77,7 @@ class Folder:
             raise self._refuses(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
-        """Unlink files."""
+        """Remove the named files."""
         try:
             for name in names:
                 (self._path / name).unlink(missing_ok=True)
@@ -86,9 +89,10 @@ class Folder:
 
 
 def open_place(text: str) -> Place:
-    """The place that a person named; nothing is asked of it yet.
+    """Return the remote that `text` names, without connecting to it.
 
-    FarmError for what is none, MissingError when a package is missing that speaks to it.
+    Raise FarmError if `text` is not a valid remote, and MissingError if its client library is not
+    installed.
     """
     if text.startswith(SCHEME):
         return Bucket(text)

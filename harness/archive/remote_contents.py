@@ -1,9 +1,9 @@
-"""Holdings of a place: its packs with their indexes, and what it remembers to have had.
+"""The contents of a remote: its packs, their indexes, and its recorded number of inputs.
 
-`<sha256>.pack` is a pack. `<sha256>.index` repeats its beginning, for who wants to know what is in
-it. `<sha256>.tally` says how many inputs the place had after a push: the latest one counts. All of
-them are written once, under the hash of their content, and never changed; so writers need no lock.
-What is to go is removed only after what replaces it was written.
+`<sha256>.pack` is a pack. `<sha256>.index` is a copy of the pack's header and index, for readers
+that only need the list of inputs. `<sha256>.tally` records how many inputs the remote had after a
+push, and the latest tally applies. Every object is written once, under a content hash, and never
+changed, so writers need no lock. An object is removed only after its replacement has been written.
 """
 
 from __future__ import annotations
@@ -34,35 +34,35 @@ PACK: Final = ".pack"
 INDEX: Final = ".index"
 TALLY: Final = ".tally"
 TALLY_BYTES: Final = 1 << 20
-"""A larger tally is none."""
+"""The maximum size of a tally. Larger files are ignored."""
 Counts = Mapping[Key, int]
-"""Number of inputs by corpus."""
+"""The number of inputs in each corpus."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tally:
-    """Number of inputs that a place had at `time_s`, in Unix seconds."""
+    """The number of inputs that a remote had at the Unix time `time_s`."""
 
     time_s: float
     inputs: Counts
 
 
 class Holdings:
-    """A place as of the last `look`. Each object is read once, however often that is."""
+    """A view of a remote as of the last `look`. Indexes and tallies are read only once."""
 
     def __init__(self, place: Place) -> None:
         self.place = place
         self.packs: dict[str, int] = {}
-        """Packs that are there, by the hash that names them, with their sizes in bytes."""
+        """The size in bytes of each pack in the remote, by the pack's hash."""
         self.indexes: dict[str, Index] = {}
-        """Indexes by the hash that names the pack; those that were read so far."""
+        """The indexes that have been read so far, by the pack's hash."""
         self.problems: dict[str, str] = {}
         """Packs that cannot be read, each with the reason."""
         self.tallies: dict[str, Tally] = {}
         self._objects: Mapping[str, int] = {}
 
     def look(self) -> None:
-        """List the place."""
+        """List the objects in the remote."""
         self._objects = self.place.sizes()
         self.packs = {
             name.removesuffix(PACK): size
@@ -73,18 +73,17 @@ class Holdings:
 
     @property
     def tally(self) -> Tally | None:
-        """Memory of the place; None when it remembers nothing. The latest one counts, as each
-        writer removes those before its own."""
+        """The remote's latest tally, or None if it has none. Each writer removes older tallies."""
         for name, size in self._objects.items():
             if name.endswith(TALLY) and name not in self.tallies and size <= TALLY_BYTES:
                 try:
                     self.tallies[name] = _tally(self.place.read(name))
                 except (GoneError, ValueError, TypeError, KeyError, RecursionError):
-                    continue  # another one replaced it, or will
+                    continue  # a newer tally has replaced it, or will
         return max(self.tallies.values(), key=lambda tally: tally.time_s, default=None)
 
     def read_indexes(self) -> None:
-        """Learn what is in each pack; one that is gone meanwhile is forgotten."""
+        """Read the index of each pack, and forget the packs that have been removed meanwhile."""
         for name in [*self.packs]:
             if name not in self.indexes and name not in self.problems:
                 try:
@@ -95,7 +94,7 @@ class Holdings:
                     del self.packs[name]
 
     def index(self, name: str) -> Index:
-        """Index of a pack; DamagedError or GoneError when it cannot be read."""
+        """Return the index of a pack. Raise DamagedError or GoneError if it cannot be read."""
         if name not in self.indexes:
             self.indexes[name] = self._index(name)
         return self.indexes[name]
@@ -103,18 +102,18 @@ class Holdings:
     def _index(self, name: str) -> Index:
         own = f"{name}{INDEX}"
         if own in self._objects:
-            with contextlib.suppress(DamagedError, GoneError):  # the pack itself has it as well
+            with contextlib.suppress(DamagedError, GoneError):  # the pack contains the index too
                 return read_index(self.place.read(own))
         return read_index(self.read(name))
 
     def read(self, name: str) -> bytes:
-        """A pack; DamagedError when it is too large to be one, GoneError when it is gone."""
+        """Return a pack. Raise DamagedError if it is too large, and GoneError if it is missing."""
         if self.packs[name] > MOST_BYTES:
             raise DamagedError("it is too large for a pack")
         return self.place.read(f"{name}{PACK}")
 
     def add(self, pack: bytes, index: Index) -> str:
-        """Write a new pack; returns its name."""
+        """Write a new pack and its index, and return the pack's name."""
         name = hashlib.sha256(pack).hexdigest()
         self.place.write(f"{name}{PACK}", pack)
         self.place.write(f"{name}{INDEX}", pack[: index_end(pack)])
@@ -122,7 +121,7 @@ class Holdings:
         return name
 
     def settle(self, gone: Iterable[str]) -> None:
-        """Remove packs that others replace, and renew the tally if it says anything else."""
+        """Remove the replaced packs in `gone`, and write a new tally if the counts have changed."""
         names = set(gone)
         there = {name: index for name, index in self.indexes.items() if name in self.packs}
         now = count(index for name, index in there.items() if name not in names)
@@ -130,11 +129,12 @@ class Holdings:
         old: list[str] = []
         if before is None or before.inputs != now:
             old = [name for name in self._objects if name.endswith(TALLY)]
-            # Clocks of machines differ: the new one must be the latest whatever they say.
+            # The new tally must be the latest one even if the machines' clocks differ.
             time_s = max(time.time(), before.time_s + 1 if before else 0.0)
             text = _text(Tally(time_s, now))
             self.place.write(f"{hashlib.sha256(text).hexdigest()}{TALLY}", text)
-        # Only now: who looks in between finds more than was promised, never less.
+        # Remove objects last, so that a concurrent reader never finds fewer inputs than the tally
+        # records.
         unused = [
             name
             for name in self._objects
@@ -147,12 +147,12 @@ class Holdings:
 
 
 def told(place: Place, problems: Mapping[str, object]) -> tuple[str, ...]:
-    """Packs that cannot be read, each in one line."""
+    """Return a one-line message for each pack that cannot be read."""
     return tuple(f"{place.label}: pack {name[:12]}: {why}" for name, why in problems.items())
 
 
 def count(indexes: Iterable[Index]) -> dict[Key, int]:
-    """Number of inputs that these packs have together."""
+    """Return the number of distinct inputs in these packs, for each corpus."""
     names: dict[Key, set[str]] = collections.defaultdict(set)
     for index in indexes:
         for key, part in index.items():
@@ -164,13 +164,13 @@ def count(indexes: Iterable[Index]) -> dict[Key, int]:
 
 def _text(tally: Tally) -> bytes:
     inputs = [[key.target, key.check, number] for key, number in sorted(tally.inputs.items())]
-    # Like a pack, it is an object of its own, whoever writes the same.
+    # As in a pack, the random field keeps equal tallies of different writers distinct.
     record = {"made": secrets.token_hex(8), "time_s": tally.time_s, "inputs": inputs}
     return json.dumps(record).encode("ascii")
 
 
 def _tally(text: bytes) -> Tally:
-    """The inverse; ValueError, TypeError or KeyError for anything else."""
+    """Parse a tally. Raise ValueError, TypeError or KeyError if it is malformed."""
     record = json.loads(text)
     inputs = {Key(str(target), str(check)): int(n) for target, check, n in record["inputs"]}
     return Tally(float(record["time_s"]), inputs)

@@ -1,4 +1,4 @@
-"""Numbers of what a home keeps of each check."""
+"""Computes statistics for the corpus of each check."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED, SPENT
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Stats:
-    """One corpus; what depends on the subject is by the name of its ledger."""
+    """The statistics of one corpus. The mappings are keyed by the name of a subject's index."""
 
     target: str
     check: str
     inputs: int
     size_bytes: int
     first_s: float | None
-    """When the oldest input was written, Unix seconds; None where there is none."""
+    """The Unix time at which the oldest input was written, or None if there are no inputs."""
     last_s: float | None
     needed: Mapping[str, int]
-    """Inputs that reach something for the subject that no other does."""
+    """The number of inputs that add coverage for each subject."""
     unmeasured: Mapping[str, int]
     spent: Mapping[str, int]
-    """Inputs kept apart for the subject, because they failed."""
+    """The number of inputs that each subject excludes because they failed."""
     damaged: int
-    """Files that were no inputs, and were set aside for a person."""
+    """The number of invalid files that were set aside for manual inspection."""
 
 
 def of(home: Home, key: Key) -> Stats:
-    """The numbers of one corpus of a home."""
+    """Return the statistics of one corpus in a state directory."""
     files = local_corpus.files(home, key)
     told = local_corpus.ledgers(home, key)
     counts = {

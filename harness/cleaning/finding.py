@@ -1,4 +1,4 @@
-"""Finds what `fuzz clean` may remove: only what the farm made, and only while nothing uses it.
+"""Finds the files that `fuzz clean` may remove: only those that fuzzfarm created and is not using.
 
 Each function is a generator that holds the lock of a folder while the caller removes it.
 """
@@ -56,7 +56,7 @@ def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
     for parent, prefix in ((home.runs, "replay-"), (home.runs, "minimize-"), (home.envs, MAKING)):
         if not parent.is_symlink():
             yield from temporary_folders.abandoned(prefix, parent)
-    # Imports and earlier releases do not lock their folders, so only the age can decide.
+    # `triage import` and earlier releases do not lock their folders, so only the age can decide.
     unlocked = [
         *(path for path in _folders(home.root.resolve()) if _IMPORT.fullmatch(path.name)),
         *(path for path in _folders(home.envs) if _MAKING.fullmatch(path.name)),
@@ -70,11 +70,11 @@ def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
 
 
 def cached_code() -> Iterator[pathlib.Path]:
-    """Yield the files of the code cache that have expired. All homes share this cache."""
+    """Yield the expired files of the code cache, which all state directories share."""
     folder = code_cache.folder()
     if folder is None:
         return
-    # Python's own files belong to the user where PYTHONPYCACHEPREFIX names the folder.
+    # If PYTHONPYCACHEPREFIX is set, the bytecode cache belongs to the user and is left alone.
     own = () if os.environ.get("PYTHONPYCACHEPREFIX") else ("bytecode",)
     for part in (code_cache.INSTRUMENTED, code_cache.METHODS, *own):
         if not (folder / part).is_symlink():

@@ -34,7 +34,7 @@ class Item:
 
 
 def clean(home: Home | None, older_than_s: float, keep: int, *, dry_run: bool) -> Iterator[Item]:
-    """Remove old state, and yield each item. Without a home, clean only what all homes share."""
+    """Remove old state, and yield each item. If `home` is None, clean only the shared folders."""
     sources: dict[Kind, Iterator[pathlib.Path]] = {}
     if home is not None:
         sources["run"] = finding.runs(home, older_than_s, keep)
@@ -57,7 +57,7 @@ def _remove(kind: Kind, path: pathlib.Path) -> bool:
             case "run":
                 return remove_tree(path, last=NAME)
             case "environment":
-                # It leaves its place in one step, so that no run finds half an environment.
+                # Rename the folder first, so that no run finds a partly removed environment.
                 with temporary_folders.temporary_folder(MAKING, path.parent) as scratch:
                     path.rename(scratch / "old")
                     environment_locks.build_lock(path).unlink(missing_ok=True)
@@ -81,7 +81,7 @@ def _size_bytes(top: pathlib.Path) -> int:
     waiting = [str(top)]
     while waiting:
         path = waiting.pop()
-        with contextlib.suppress(OSError):  # what cannot be read is not counted
+        with contextlib.suppress(OSError):  # unreadable files are not counted
             status = os.lstat(path)
             is_folder, inode = stat.S_ISDIR(status.st_mode), (status.st_dev, status.st_ino)
             links[inode] += 1

@@ -1,4 +1,4 @@
-"""The `fuzz` command: a group of verbs, each imported only when it is used."""
+"""The `fuzz` command. Each of its subcommands is imported only when it is used."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "clean", "doctor")
 OFFERS = "fuzzfarm.verbs"
-"""Entry-point group by which rooms that the harness does not know offer verbs of theirs."""
+"""The entry-point group through which other packages add subcommands to `fuzz`."""
 
 
 @click.group(cls=Verbs, package="fuzzfarm.harness.commands", verbs=VERBS, offers=OFFERS)
 @click.version_option(package_name="fuzzfarm")
 def fuzz() -> None:
-    """Find bugs in parsers and servers."""
+    """Fuzz Python libraries, Hypothesis tests and network servers."""

@@ -41,10 +41,11 @@ NOUNS: Final = {
 def command(
     older_than: float, keep: int, dry_run: bool, home: pathlib.Path | None, as_json: bool
 ) -> None:
-    """Remove old runs, unused environments and leftovers of killed commands and servers.
+    """Remove old runs, unused environments and temporary files.
 
-    Crashes and the corpus are never touched. Neither is anything that a running or suspended
-    command uses.
+    This includes the temporary folders of killed commands and servers, and expired files of the
+    code cache. Crashes, the corpus and anything that a running or suspended command uses are never
+    removed.
     """
     from fuzzfarm.harness.cleaning.removing import clean
 
@@ -70,7 +71,7 @@ def command(
 
 
 def _home(given: pathlib.Path | None) -> Home | None:
-    """Return the home to clean; None if none was named and the default one does not exist."""
+    """Return the state directory, or None if none was specified and the default is absent."""
     root = given or default_root()
     if given is None and root == pathlib.Path(DEFAULT) and not os.path.lexists(root):
         click.echo(f"there is no {DEFAULT} here: cleaning only what all projects share", err=True)

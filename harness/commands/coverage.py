@@ -1,4 +1,4 @@
-"""`fuzz coverage`: which lines and branches of a subject the corpus reaches."""
+"""`fuzz coverage`: reports which lines and branches of a subject the corpus covers."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
-"""The end of a job's name that numbers its worker."""
+"""The suffix of a job's name that numbers its worker."""
 _PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
 MOST_LETTERS = 120
-"""The length of the longest name of a folder of pages."""
+"""The maximum length of the name of an HTML report's folder."""
 
 
 @click.command("coverage")
@@ -45,11 +45,13 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Run seeds and kept corpus once under coverage.py: lines and branches, as text and HTML.
+    """Report the line and branch coverage of the corpus.
 
-    Inputs are those of the selected checks, in this home; run `fuzz run` first to have more than
-    the seeds. Selections are those of `fuzz run`. Hypothesis tests also run their explicit
-    examples, and the project's code is measured without the tests.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
+    seeds and stored inputs of the selected checks run once under coverage.py, and the result is
+    written as a table and as HTML. Use `fuzz run` first, or only the seeds are measured.
+
+    Hypothesis tests also run their explicit examples. The test code itself is not measured.
     """
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
@@ -79,14 +81,14 @@ def command(
 
 
 def _as_selection(text: str) -> str:
-    """Return the selection for a job or a test as a run prints it, and any other text as it is."""
+    """Convert a job or test name that a run printed to a selection. Keep any other text as is."""
     if _PARAMETRIZED.fullmatch(text):  # its parameters may contain spaces and quotes
         return f"pytest:tests@suite://{shlex.quote(text)}"
     return _WORKER.sub("", text)
 
 
 def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
-    """The selected jobs; a pinned version gets the tracer beside it."""
+    """Return the selected jobs. The environment of a pinned version also gets coverage.py."""
     registry = discover()
     jobs: list[Job] = []
     for text in selections:

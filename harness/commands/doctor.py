@@ -1,4 +1,4 @@
-"""`fuzz doctor`: what this machine has and lacks, and what to do about it."""
+"""`fuzz doctor`: checks the prerequisites on this machine and suggests fixes."""
 
 from __future__ import annotations
 
@@ -13,10 +13,13 @@ import click
 @click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
 @click.pass_context
 def command(context: click.Context, home: pathlib.Path | None, as_json: bool) -> None:
-    """Say what is there and what is missing: interpreter, engine, tools, home, subjects.
+    """Check that this machine has everything a run needs.
 
-    Exit code 3 when something is missing that the farm's own targets need by default; with
-    FUZZ_REQUIRE=all, when anything is.
+    The checks cover Python, atheris, uv, cores, memory, the state directory, the sandbox and the
+    requirements of each subject.
+
+    Exits with code 3 if something is missing that the built-in targets need for their default
+    subjects. With FUZZ_REQUIRE=all, exits with code 3 if anything is missing.
     """
     import dataclasses
     import os

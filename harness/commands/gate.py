@@ -1,4 +1,4 @@
-"""`fuzz gate`: the check of a change that says the same each time."""
+"""`fuzz gate`: a deterministic fuzzing check for a code change."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 EXECUTIONS: Final = 20_000
 LIMIT_MINUTES: Final = 60.0
 SEED: Final = 1
-"""Seed of every gate: whoever has the tree can see what the gate saw."""
+"""The fixed random seed of the gate, so that anyone with the same files can reproduce a result."""
 BASE = "Commit to compare with (default: the pull request's target, origin/HEAD, or HEAD~1)."
 LIMIT = "Ends with 3, and no verdict, after so long (default 60)."
 COUNT = "Executions of each check, beyond stored inputs; a Hypothesis test case counts as ten."
@@ -44,7 +44,7 @@ COUNT = "Executions of each check, beyond stored inputs; a Hypothesis test case 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Asked:
-    """What the command line says."""
+    """The command-line arguments of `fuzz gate`."""
 
     selections: tuple[str, ...]
     base: str | None
@@ -76,11 +76,16 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @no_sandbox
 @summarized(_sinks)
 def command(**given: Any) -> int:
-    """Check a change: the same files give the same verdict, on any machine.
+    """Fuzz a code change deterministically, for pull requests.
 
-    Replays regressions, and then runs seeds, corpus and a fixed number of executions on the targets
-    that the change touches. Ends with 1 only for a crash that nobody knew and that repeats in clean
-    processes.
+    The gate replays the regression inputs of all selected targets. Targets that the change affects
+    then run their seeds, their corpus and a fixed number of new executions. The same files give the
+    same result on any machine.
+
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
+    default is all targets and Hypothesis tests of the project.
+
+    Exits with code 1 only for a new or regressed crash that reproduces in clean processes.
     """
     asked = _Asked(**given)
     limit_s = _limit_s(asked)
@@ -91,7 +96,7 @@ def command(**given: Any) -> int:
         jobs, missing = make_jobs(texts, registry, store, (), 1)
         for line in (*missing, *(f"{one.name}: {one.error}" for one in registry.broken)):
             click.echo(f"left out: {line}", err=True)
-        if not asked.selections:  # no change of the farm is to blame for what packages get wrong
+        if not asked.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
         options = Options(
@@ -111,7 +116,7 @@ def command(**given: Any) -> int:
 
 
 def _limit_s(asked: _Asked) -> float:
-    """Seconds that the gate may take; FarmError for a number that no gate has."""
+    """Return the gate's time limit in seconds. Raise FarmError if an option is out of range."""
     for name, number in (("--executions", asked.executions), ("--jobs", asked.parallel)):
         if number is not None and number < 1:
             raise FarmError(f"{name} {number}: give a number from 1 up")
@@ -123,7 +128,7 @@ def _limit_s(asked: _Asked) -> float:
 
 
 def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> tuple[str, ...]:
-    """Selections of a gate: those given, or else all targets of the project."""
+    """Return the given selections, or else all targets of the project."""
     if not given and not any(not found.built_in for found in registry.found.values()):
         own = [
             found.name
@@ -137,19 +142,19 @@ def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> 
 
 
 def _is_own(job: Job) -> bool:
-    """Whether a job that nobody named tests code of the project."""
+    """Return whether a job that was selected by default tests the project's own code."""
     is_test = job.engine.capabilities.tests_project
     return job.is_reference or is_test or not job.selected.found.built_in
 
 
 def _resting(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
-    """Names of the jobs of targets that do not run."""
+    """Return the names of the jobs whose targets the change does not affect."""
     runs = {choice.name for choice in choices if choice.runs}
     return frozenset(job.name for job in jobs if name_of(job.selected) not in runs)
 
 
 def _told(change: Changes, choices: Sequence[Choice]) -> list[Event]:
-    """What people hear of the change, as events."""
+    """Return the events that report the changed files and the decision for each target."""
     from fuzzfarm.harness.runs.events import Compared, TargetChosen
 
     files = tuple(str(file.relative_to(change.root)) for file in change.files)

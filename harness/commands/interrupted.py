@@ -16,11 +16,11 @@ from fuzzfarm.harness.runs.listeners import Listeners, Sink
 from fuzzfarm.harness.runs.options import Stop
 
 Sinks = Callable[[bool, pathlib.Path | None], Sequence[Callable[[], Sink]]]
-"""A function from the options --json and --junit to the factories of a command's sinks."""
+"""A function that takes the options --json and --junit and returns factories of event sinks."""
 
 
 def summarized(sinks: Sinks) -> Callable[[Callable[..., int]], Callable[..., int]]:
-    """Decorate a command, so that a signal ends its planning at once and with a summary."""
+    """Decorate a command so that a signal during planning ends it at once, with a summary."""
 
     def decorate(command: Callable[..., int]) -> Callable[..., int]:
         @functools.wraps(command)

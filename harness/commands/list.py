@@ -1,4 +1,4 @@
-"""`fuzz list`: what can be tested."""
+"""`fuzz list`: shows the available targets, checks and subjects."""
 
 from __future__ import annotations
 
@@ -17,9 +17,13 @@ from fuzzfarm.targets.discovery.registry import Found, Registry
 )
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(selections: tuple[str, ...], as_json: bool) -> None:
-    """Show targets with their checks and subjects; all, or those that match a SELECTION.
+    """List the available targets, checks and subjects.
 
-    A SELECTION is target[:check][@subject], with globs: resp, 'resp:*', '*@hiredis'.
+    A target groups checks (properties to test, shown as :CHECK) and subjects (implementations under
+    test, shown as @SUBJECT).
+
+    Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
+    '*@hiredis'. The default is to list everything.
     """
     from fuzzfarm.targets.discovery import registry
 
@@ -35,12 +39,12 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
 
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:
-    """Targets to show, each with the names of its checks and subjects to show; None: all."""
+    """Return the targets to list, each with the checks and subjects to show, or None for all."""
     from fuzzfarm.targets.discovery import selection
 
     if not selections:
         return [(found, None) for found in known.found.values()]
-    # Where no subject is written, a list shows all of them, not only the default.
+    # A selection without a subject lists all subjects, not only the default one.
     texts = [text if "@" in text or not text else f"{text}@*" for text in selections]
     shown: dict[str, set[str]] = {}
     for item in selection.select(texts, known, suites=True):

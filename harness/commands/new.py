@@ -1,4 +1,4 @@
-"""`fuzz new`: a first target of one's own."""
+"""`fuzz new`: generates a sample target in the user's project."""
 
 from __future__ import annotations
 
@@ -17,9 +17,11 @@ import click
     help="Folder of your targets, below the one with your pyproject.toml.",
 )
 def command(name: str, package: str) -> None:
-    """Write target NAME into your project: a sample that works, to be replaced by your own.
+    """Generate a working sample target in your project.
 
-    It is named in your pyproject.toml, so that 'fuzz run NAME' finds it.
+    NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
+    underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
+    Replace the sample code with your own.
     """
     from fuzzfarm.harness import scaffold
     from fuzzfarm.targets.discovery import registry, selection
@@ -33,7 +35,7 @@ def command(name: str, package: str) -> None:
     shown = folder.relative_to(here) if folder.is_relative_to(here) else folder
     click.echo(f"wrote {shown}", err=True)
     if line is None:
-        selection.select([name], registry.discover(here))  # it is found, or we say why not
+        selection.select([name], registry.discover(here))  # raises if the target is not found
     else:
         click.echo(f"write into [tool.fuzzfarm] of {file}:\n\n    {line}\n", err=True)
     click.echo(

@@ -1,4 +1,4 @@
-"""`fuzz replay`: one crash or input again, in a clean process."""
+"""`fuzz replay`: runs a stored crash or an input file again in a clean process."""
 
 from __future__ import annotations
 
@@ -39,10 +39,13 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Run a stored crash, or the input in FILE on SELECTION, again.
+    """Replay a stored crash or an input file in a clean process.
 
-    A stored crash runs on the version that it was found on, unless SELECTION says otherwise.
-    Prints the stack. Exit 1 when it fails, 0 when it does not.
+    CRASH-ID names a stored crash, which runs on the subject and version that it was found on. FILE
+    contains one input. SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]]; it is required for a FILE,
+    and overrides the selection of a stored crash.
+
+    If the input fails, prints the stack trace and exits with code 1. Otherwise exits with code 0.
     """
     if times < 1:
         raise FarmError(f"--times {times}: give a number from 1 up")
@@ -67,7 +70,7 @@ def command(
 
 
 def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, object]:
-    """The object that `--json` prints: the first failure, and how often there was one."""
+    """Return the object that `--json` prints: the first failure and the number of failures."""
     failing = [outcome for outcome in outcomes if outcome.failure is not None]
     first = failing[0] if failing else Outcome()
     failure = first.failure and masked(first.failure, Scope(own=_own(job)))

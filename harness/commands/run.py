@@ -55,10 +55,15 @@ PYTEST = "Your Hypothesis tests: a path, PATH::NAME, options of pytest behind it
 def command(
     as_json: bool, junit: pathlib.Path | None, metrics_port: int | None, fail_on: str, **fields: Any
 ) -> int:
-    """Run the selected checks: TARGET[:CHECK][@SUBJECT[==VERSION]], globs allowed.
+    """Fuzz targets or Hypothesis tests.
 
-    With --pytest, Hypothesis tests as they are: what `pytest PATH` collects, in turns. Ends with a
-    summary, and with 1 when there are crashes that this home did not know, or that are back.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] and may contain globs, for example resp or
+    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be a test file, whose
+    Hypothesis tests are fuzzed unchanged. The default is all targets and Hypothesis tests of the
+    project.
+
+    The run continues after a crash and ends with a summary. It exits with code 1 if it found a new
+    or regressed crash (see --fail-on).
     """
     request = RunRequest(fail_on=_kinds(fail_on), **fields)
     with planned(request, shlex.join(["fuzz", *sys.argv[1:]]), _warn) as plan:
@@ -70,7 +75,10 @@ def _warn(line: str) -> None:
 
 
 def _metrics(port: int | None) -> list[Callable[[], Sink]]:
-    """The listener for Prometheus, if one is wanted; it has its port before any worker starts."""
+    """Return the factory of the Prometheus sink, or an empty list if no port was given.
+
+    The port is bound here, before any worker starts.
+    """
     if port is None:
         return []
     from fuzzfarm.harness.runs.metrics import Metrics
@@ -81,7 +89,7 @@ def _metrics(port: int | None) -> list[Callable[[], Sink]]:
 
 
 def _kinds(text: str) -> tuple[str, ...]:
-    """Kinds of crashes that fail the run."""
+    """Parse the value of `--fail-on`, and return the kinds of crashes that fail the run."""
     kinds = tuple(word.strip() for word in text.split(",") if word.strip())
     if kinds == ("nothing",):
         return ()

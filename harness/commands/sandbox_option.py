@@ -1,4 +1,4 @@
-"""The option `--no-sandbox`, which every command has that executes the code under test."""
+"""The option `--no-sandbox`, shared by all commands that execute the code under test."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def _is_enabled(context: click.Context, _option: click.Parameter, disabled: bool
 def _report_attempts() -> None:
     """Print the blocked attempts that no run has reported as events."""
     for attempt in confinement.new_attempts():
-        from fuzzfarm.harness.runs import blocked  # it takes long to import
+        from fuzzfarm.harness.runs import blocked  # it is slow to import
 
         for line in blocked.lines(attempt.job, blocked.event_of(attempt)):
             click.echo(line, err=True)
@@ -32,8 +32,8 @@ def _report_attempts() -> None:
 no_sandbox = click.option(
     "--no-sandbox", is_flag=True, expose_value=False, callback=_apply, help=HELP
 )
-"""The option for a command that does not look at it: it disables the sandbox by itself."""
+"""The variant of the option that disables the sandbox itself and passes no argument."""
 sandbox_argument = click.option(
     "--no-sandbox", "sandbox", is_flag=True, callback=_is_enabled, help=HELP
 )
-"""The option for a command that builds a run request: it only passes the argument `sandbox`."""
+"""The variant for a command that builds a run request. It only passes the argument `sandbox`."""

@@ -1,1 +1,1 @@
-"""The deterministic check of a change: which targets it touches, and what is said of them."""
+"""The deterministic check of a code change: finds the affected targets and reports the result."""

@@ -1,4 +1,4 @@
-"""Targets that a change touches, and why."""
+"""Determines which targets a change affects, and why."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ _WORKERS: Final = (
         for file in sorted(_HARNESS.glob("engines/*/__init__.py"))
     ),
 )
-"""Packages of what runs beside every target."""
+"""The fuzzfarm packages that run in the workers of every target."""
 _SHOWN: Final = 1
-"""Files that a reason names; the rest is counted."""
+"""The number of files that a reason names. The others are only counted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Choice:
-    """Whether a target runs, and why, in words."""
+    """The decision whether to fuzz a target, with the reason as text."""
 
     name: str
     runs: bool
@@ -43,19 +43,19 @@ class Choice:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Changed:
-    """The changed files by what may read them; `for_all` is why everything runs, if it does."""
+    """The changed files, grouped by kind. `for_all` is the reason why all targets run, or ""."""
 
     root: pathlib.Path
     code: tuple[pathlib.Path, ...] = ()
     data: tuple[pathlib.Path, ...] = ()
     owned: Mapping[str, tuple[pathlib.Path, ...]] = dataclasses.field(default_factory=dict)
-    """Name of a target → seeds, dictionaries, regressions and rulings of its own."""
+    """The changed seeds, dictionaries, regression inputs and triage decisions of each target."""
     count: int = 0
     for_all: str = ""
 
 
 def name_of(selected: Selected) -> str:
-    """Name of a target in a line about it: its own, or the tests that it consists of."""
+    """Return the name to report for a selection: its target, or the path of its tests."""
     if engine_of(selected.check).capabilities.tests_project:
         return spelled(selected.subject_name).argument
     return selected.found.name
@@ -64,7 +64,7 @@ def name_of(selected: Selected) -> str:
 def choose(
     selected: Sequence[Selected], known: Collection[Found], changes: Changes
 ) -> list[Choice]:
-    """A choice for each target of these checks; `known` are all targets that own data."""
+    """Decide for each selected target whether it runs. `known` are all targets that own data."""
     changed = sorted_out(changes, known)
     groups: dict[str, list[Selected]] = {}
     for one in selected:
@@ -77,7 +77,7 @@ def choose(
 
 
 def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
-    """The changed files by kind."""
+    """Group the changed files by kind."""
     if changes.unknown:
         return Changed(changes.root, for_all="nothing tells what changed")
     code: list[pathlib.Path] = []
@@ -106,8 +106,11 @@ def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
 
 
 def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
-    """Whether a file belongs to a target: its seeds, dictionaries, regressions and rulings, and
-    whatever else lies beside its code and is none."""
+    """Return whether a file belongs to a target.
+
+    A target owns its seeds, dictionaries, regression inputs and triage decisions, and any data or
+    text file in its folder.
+    """
     if any(file.is_relative_to(place.resolve()) for place in (found.corpus, rulings.place(found))):
         return True
     return kind in (Kind.DATA, Kind.TEXT) and file.is_relative_to(found.folder)
@@ -138,7 +141,7 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
 
 
 def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: Reach) -> bool:
-    """Whether a file of code is in reach, or may have been before it went."""
+    """Return whether a source file is imported, or may have been before it was deleted."""
     path = root / file
     if path.exists():
         return path.resolve() in reach.files
@@ -146,19 +149,19 @@ def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: Reach) -> bool:
 
 
 def _packages(root: pathlib.Path, file: pathlib.Path) -> Iterator[pathlib.Path]:
-    """The packages that a file lies in, the innermost first: code of any of them may read it."""
+    """Yield the packages that contain a file, innermost first. Their code may read the file."""
     for folder in file.parents[:-1]:
         if (root / folder / "__init__.py").is_file():
             yield (root / folder).resolve()
 
 
 def _is_harness(file: pathlib.Path) -> bool:
-    """Whether a file of the farm runs with every target; its tests do not."""
+    """Return whether a file is harness code, which runs with every target. Tests are excluded."""
     return file.is_relative_to(_HARNESS) and "tests" not in file.relative_to(_HARNESS).parts
 
 
 def _modules(group: Sequence[Selected]) -> set[str]:
-    """Modules that the checks and subjects of a target name."""
+    """Return the modules that the checks and subjects of a target refer to."""
     found = {one.found.module for one in group}
     for one in group:
         found.update(one.subject.instrument)
@@ -173,7 +176,7 @@ def _modules(group: Sequence[Selected]) -> set[str]:
 
 
 def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
-    """Files of a suite that pytest may collect."""
+    """Return the files of a test suite that pytest may collect."""
     found: list[pathlib.Path] = []
     for one in group:
         if not engine_of(one.check).capabilities.tests_project:
@@ -193,6 +196,6 @@ def _listed(files: Sequence[pathlib.Path]) -> str:
 
 
 def _shown(file: pathlib.Path) -> str:
-    """A path in one line, whatever is in it."""
+    """Return a path as one line, quoted if it contains unprintable characters."""
     name = str(file)
     return name if name.isprintable() else repr(name)

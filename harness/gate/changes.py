@@ -1,4 +1,4 @@
-"""The files that a change touches, as git tells them."""
+"""Asks git which files a change touches."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from collections.abc import Mapping
 from fuzzfarm.targets.support.errors import FarmError
 
 LIMIT_S = 120.0
-"""Wall seconds that one question to git may take."""
+"""The time limit for one git command, in wall-clock seconds."""
 TARGET_BRANCH = "GITHUB_BASE_REF"
-"""Variable in which GitHub's CI names the branch that a pull request is for."""
+"""The variable in which GitHub Actions names the target branch of a pull request."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Changes:
-    """Files that differ between a commit and the working tree, as absolute paths.
+    """The files that differ between a commit and the working tree, as absolute paths.
 
-    `base` is that commit in words; `unknown` says why nobody can tell which files differ.
+    `base` describes that commit. If the files cannot be determined, `unknown` gives the reason.
     """
 
     root: pathlib.Path
@@ -30,14 +30,14 @@ class Changes:
 
 
 class _GitError(Exception):
-    """Git cannot answer; its own last line."""
+    """A git command failed. The message is the last line of its error output."""
 
 
 def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str]) -> Changes:
-    """Changes in the repository around `start` since it left `base`.
+    """Return the changes in the repository that contains `start` since it diverged from `base`.
 
-    Without one: since the branch that the pull request is for, else that of `origin`, else the
-    commit before. FarmError for a `base` that a whole clone does not have.
+    The default base is the pull request's target branch, or else `origin/HEAD`, or else the
+    previous commit. Raise FarmError if `base` is given and a full clone does not have it.
     """
     try:
         root = pathlib.Path(_git(start, "rev-parse", "--show-toplevel").rstrip("\n"))
@@ -61,7 +61,7 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
     differ = _git(root, "diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", left, "--")
     added = _git(root, "ls-files", "--others", "--exclude-standard", "-z")
     names = sorted(
-        # Compiled code follows its source, and not everybody has git ignore it.
+        # Bytecode only mirrors its source, and not every project has it in .gitignore.
         {name for name in (differ + added).split("\0") if name and "__pycache__" not in name}
     )
     return Changes(root, f"{name} ({left[:12]})", tuple(root / name for name in names))
@@ -70,7 +70,7 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
 def _base(
     root: pathlib.Path, asked: str | None, variables: Mapping[str, str]
 ) -> tuple[str, str | None]:
-    """The commit to compare with, in words and as git finds it; None: it is not here."""
+    """Return a description of the base commit and its git revision, or None if it is absent."""
     if asked is not None:
         return asked, asked
     branch = variables.get(TARGET_BRANCH)
@@ -97,7 +97,7 @@ def _absent(name: str, shallow: bool) -> str:
 
 
 def _git(folder: pathlib.Path, *arguments: str) -> str:
-    """Output of git; `_GitError` when it fails, or is not there."""
+    """Run git and return its output. Raise `_GitError` if git fails or is not installed."""
     try:
         ended = subprocess.run(
             ["git", "-c", "core.quotePath=false", *arguments],

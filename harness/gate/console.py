@@ -1,4 +1,4 @@
-"""Lines of a gate for a person: nothing on stdout depends on time, so that runs can be compared."""
+"""The console output of a gate. Stdout contains no timings, so that runs can be compared."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _ENDS: Final = {
 
 
 class GateConsole:
-    """A sink of events: choices, crashes and verdict go to stdout, the rest to stderr."""
+    """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
 
     def __init__(self) -> None:
         self._heard = Heard()

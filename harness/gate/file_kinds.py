@@ -1,4 +1,4 @@
-"""Kind of a changed file, by its name and place alone."""
+"""Classifies a changed file by its path alone."""
 
 from __future__ import annotations
 
@@ -9,18 +9,20 @@ from typing import Final
 
 
 class Kind(enum.Enum):
-    """Readers that a file may have."""
+    """The kind of a file, which determines the targets that a change to it can affect."""
 
     CODE = "code"
-    """Whoever imports it."""
+    """Python source, which affects the targets that import it."""
     ALL = "all"
-    """Everything: settings, pinned packages, sources that are compiled."""
+    """Settings, lock files and compiled sources, which may affect every target."""
     NOTHING = "nothing"
-    """People, and programs that no target runs."""
+    """Files that no target reads, such as licenses and CI settings."""
     TEXT = "text"
-    """Whoever imports the package that it lies in, else people."""
+    """A document. It affects the targets that import its package, or none if it is in no
+    package."""
     DATA = "data"
-    """Whoever imports the package that it lies in, or nobody knows."""
+    """A data file. It affects the targets that import its package, or all if it is in no
+    package."""
 
 
 _ALL: Final = frozenset(
@@ -73,12 +75,12 @@ _AT_THE_TOP: Final = re.compile(
     r"(copying|notice|authors|change(s|log)|history|news|contributing|security|codeowners"
     r"|code_of_conduct)(\.(md|rst|txt|adoc))?"
 )
-"""Names of documents there, which may be anything within a package."""
+"""Names that mean documentation at the top level, but could be data inside a package."""
 _FOR_CI: Final = frozenset((".github", ".gitlab", ".circleci", ".vscode", ".idea", ".devcontainer"))
 
 
 def kind_of(file: pathlib.PurePath) -> Kind:
-    """Kind of a file of a project, given its path from the root.
+    """Return the kind of a project file, given its path relative to the project root.
 
     >>> kind_of(pathlib.PurePath("docs/use.md")), kind_of(pathlib.PurePath("shop/prices.json"))
     (<Kind.TEXT: 'text'>, <Kind.DATA: 'data'>)

@@ -1,4 +1,4 @@
-"""All files of a project that code may import, directly or through others."""
+"""Finds all project files that given code may import, directly or indirectly."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from fuzzfarm.harness.gate.imports import defining_module, imports_of, parents
 from fuzzfarm.targets.discovery.registry import FARM
 
 FOREIGN: Final = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
-"""Folders within a project whose code is not its own."""
+"""The names of folders inside a project that do not contain the project's own code."""
 _SUFFIXES: Final = tuple(importlib.machinery.SOURCE_SUFFIXES)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reach:
-    """Code that may be imported: `files` of the project, and folders that are `packages` of it.
+    """The project's `files` and `packages` (folders) that some code may import.
 
-    `names` are all that it may ask for: a file that is gone may have been one of them. `hidden` is
-    a place, `file:line`, from which on the text does not tell what is imported; empty: none.
+    `names` are all module names that the code may request; a deleted file may have been one of
+    them. `hidden` is the `file:line` of a dynamic import that cannot be analyzed, or empty.
     """
 
     files: frozenset[pathlib.Path]
@@ -36,8 +36,11 @@ class Reach:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Place:
-    """Files of a module, each with the package that its code runs in, and its folders if it is a
-    package of the project; `is_missing`: Python would find none."""
+    """The location of a module in the project.
+
+    `files` pairs each file with the package in which its code runs. `folders` is set if the module
+    is a package. `is_missing` means that Python would not find the module.
+    """
 
     files: Sequence[tuple[pathlib.Path, str]] = ()
     folders: Sequence[pathlib.Path] = ()
@@ -45,18 +48,18 @@ class _Place:
 
 
 class Project:
-    """The code below `root`, as Python finds it: in `places`, then on `sys.path`."""
+    """The code under `root`. Modules are looked up in `places` first, and then on `sys.path`."""
 
     def __init__(self, root: pathlib.Path, places: Sequence[str] = ()) -> None:
         self._root = root.resolve()
-        # A text, as the other places of sys.path are, not a Path.
+        # The entries of sys.path are strings, so the working directory must be one too.
         self._places = [*places, *(place or os.getcwd() for place in sys.path)]  # noqa: PTH109
         self._specs: dict[str, importlib.machinery.ModuleSpec | None] = {}
         self._known: dict[str, _Place] = {}
         self._by_end: Mapping[str, Collection[pathlib.Path]] | None = None
 
     def reach(self, names: Iterable[str], files: Iterable[pathlib.Path] = ()) -> Reach:
-        """All that these modules and files may import, with themselves."""
+        """Return these modules and files, together with everything that they may import."""
         found: set[pathlib.Path] = set()
         packages: set[pathlib.Path] = set()
         asked: set[str] = set()
@@ -89,7 +92,7 @@ class Project:
         return Reach(frozenset(found), frozenset(packages), frozenset(asked | texts), hidden)
 
     def is_own(self, file: pathlib.Path) -> bool:
-        """Whether a file is part of the project, and not installed within it."""
+        """Return whether a file is the project's own, and not installed in one of its folders."""
         if not file.is_relative_to(self._root):
             return False
         parts = file.relative_to(self._root).parts
@@ -97,17 +100,17 @@ class Project:
         return not (is_hidden or FOREIGN & set(parts) or self._is_of_python(file))
 
     def _is_of_python(self, file: pathlib.Path) -> bool:
-        """Whether a file belongs to the environment, where that lies within the project."""
+        """Return whether a file belongs to a virtual environment that is inside the project."""
         prefix = pathlib.Path(sys.prefix).resolve()
         return self._root in prefix.parents and file.is_relative_to(prefix)
 
     def _is_there(self, text: str) -> bool:
-        """Whether a text is the name of a module of the project."""
+        """Return whether a string is the name of a module of the project."""
         places = (self._of(text), self._of(defining_module(text)))
         return any(not place.is_missing and (place.files or place.folders) for place in places)
 
     def _of(self, name: str) -> _Place:
-        """Place of a module in the project; a missing one if it is not the project's."""
+        """Return the location of a module. It is empty if the module is not the project's own."""
         if name not in self._known:
             self._known[name] = self._located(name)
         return self._known[name]
@@ -116,8 +119,8 @@ class Project:
         top, _, _ = name.rpartition(".")
         around = self._of(top) if top else None
         if around is not None and not around.folders:
-            # What belongs to a module, or to somebody else's package, is not looked for; what
-            # belongs to one that is nowhere may be, once the right folder is searched.
+            # Names inside a plain module or a third-party package are not looked up. If the parent
+            # is missing, the module may still be importable after a change to sys.path.
             there = self._ending(name) if around.is_missing else []
             return _Place(there, is_missing=around.is_missing)
         spec = self._spec(name)
@@ -133,7 +136,7 @@ class Project:
         )
 
     def _spec(self, name: str) -> importlib.machinery.ModuleSpec | None:
-        """Place where Python would find a module, found without importing any."""
+        """Return the spec that Python would find for a module, without importing anything."""
         if name not in self._specs:
             self._specs[name] = self._found(name)
         return self._specs[name]
@@ -147,13 +150,13 @@ class Project:
         spec = _in(name, self._places)
         if spec is not None:
             return spec
-        try:  # built in, or found by what an editable install puts among the finders
+        try:  # the module may be built in, or be provided by the finder of an editable install
             return importlib.util.find_spec(name)
         except (ValueError, ImportError):
             return None
 
     def below(self, package: str) -> list[str]:
-        """Modules directly in a package, and itself."""
+        """Return the package's name, and its direct submodules if it belongs to the project."""
         spec = self._spec(package)
         inner = None if spec is None else spec.submodule_search_locations
         if not inner or not any(self.is_own(pathlib.Path(place).resolve()) for place in inner):
@@ -161,7 +164,7 @@ class Project:
         return [package, *(f"{package}.{item.name}" for item in pkgutil.iter_modules(inner))]
 
     def _ending(self, name: str) -> list[tuple[pathlib.Path, str]]:
-        """Files of the project that would be this module if the right folder were searched."""
+        """Return the project files that could be this module with a different `sys.path`."""
         if self._by_end is None:
             self._by_end = _by_end(self._root)
         top = name.rpartition(".")[0]
@@ -172,7 +175,7 @@ class Project:
 
 
 def names_of(file: pathlib.PurePath) -> list[str]:
-    """Every name that a file of Python, given from the project's root, may be imported by.
+    """Return every module name that a Python file may have, given its path in the project.
 
     >>> names_of(pathlib.PurePath("src/shop/__init__.py"))
     ['src.shop', 'shop']
@@ -196,7 +199,7 @@ def _by_end(root: pathlib.Path) -> Mapping[str, Collection[pathlib.Path]]:
 
 
 def _in(name: str, places: Sequence[str]) -> importlib.machinery.ModuleSpec | None:
-    """A module as Python's own path finder has it, which itself wants its packages imported."""
+    """Find a module as Python's path finder does, but without importing its parent packages."""
     portions: list[str] = []
     for place in places:
         finder = pkgutil.get_importer(place)
@@ -214,5 +217,8 @@ def _in(name: str, places: Sequence[str]) -> importlib.machinery.ModuleSpec | No
 
 
 def _is_farm(package: str) -> bool:
-    """Whether code is the farm's own, which imports by names that targets write out."""
+    """Return whether a package is part of fuzzfarm.
+
+    Its dynamic imports only load names that appear as strings in targets.
+    """
     return package.partition(".")[0] == FARM

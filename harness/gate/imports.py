@@ -1,4 +1,4 @@
-"""Modules that one file of Python may import, read from its text without running it."""
+"""Finds the modules that a Python file may import, by static analysis."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support.moved import current_name
 
 _MODULE: Final = re.compile(r"([^\W\d]\w*(?:\.[^\W\d]\w*)*)(?::[\w.]*)?")
-"""A module's name, maybe with an object behind it, as entry points and targets write them."""
+"""A module name with an optional `:object` suffix, as used by entry points and targets."""
 _BY_NAME: Final = frozenset(
     ("import_module", "__import__", "find_spec", "importorskip", "run_module", "load")
 )
-"""Functions that import what their first argument names."""
+"""Functions that import the module that their first argument names."""
 _BY_FILE: Final = frozenset(
     (
         *("exec", "run_path", "spec_from_file_location", "SourceFileLoader"),
         *("entry_points", "iter_entry_points"),
     )
 )
-"""Functions that find code in ways that its text does not tell."""
+"""Functions that load code in ways that static analysis cannot follow."""
 _HIDDEN: Final = frozenset(("import_module", "__import__", "run_module"))
-"""Those of which an argument that is computed says that the text does not tell all."""
+"""Import functions that defeat the analysis if their argument is computed at run time."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Imports:
-    """Names of modules, absolute, as a file may ask for them.
+    """The absolute names of the modules that a file may import.
 
-    `names` are imported, or belong to a module that is: `from a import b` has `a` and `a.b`.
-    `texts` are words that may be the name of a module. All below a package in `below` may be
-    imported. `hidden` is the line from which on the text does not tell what is imported; 0: none.
+    `names` are imported modules or their attributes: `from a import b` yields `a` and `a.b`.
+    `texts` are string literals that may be module names. Any module in a package in `below` may be
+    imported. `hidden` is the first line with an import that cannot be analyzed, or 0.
     """
 
     names: frozenset[str]
@@ -47,9 +47,9 @@ class Imports:
 
 
 def imports_of(path: pathlib.Path, package: str) -> Imports:
-    """Imports of a file whose code runs in `package` (empty: at the top).
+    """Return the imports of a file in `package`, which is "" for a top-level module.
 
-    One that cannot be parsed hides all that it imports.
+    A file that cannot be parsed is treated as if it could import anything.
     """
     if package == FARM and path.name == "__init__.py":
         return Imports(frozenset())  # a public name counts only for the file that uses it
@@ -80,7 +80,7 @@ def _read(path: pathlib.Path, package: str, _state: tuple[int, int]) -> Imports:
                 renamed = any(alias.asname and alias.name in _HIDDEN for alias in node.names)
                 hidden.update([node.lineno] if renamed else ())
                 for alias in node.names:
-                    # A star imports the modules that `__all__` of a package names.
+                    # A star import may import any submodule that the package's `__all__` names.
                     (below if alias.name == "*" else names).add(_joined(source, alias.name))
             case ast.Constant(value=str(text)):
                 found = _MODULE.fullmatch(text) if "." in text or ":" in text else None
@@ -104,7 +104,7 @@ def _read(path: pathlib.Path, package: str, _state: tuple[int, int]) -> Imports:
 
 
 def _nodes(tree: ast.AST) -> Iterator[ast.AST]:
-    """As `ast.walk`, in another order and a third of the time."""
+    """Yield all nodes like `ast.walk`, but in a different order and three times as fast."""
     waiting = [tree]
     while waiting:
         node = waiting.pop()
@@ -117,7 +117,10 @@ def _nodes(tree: ast.AST) -> Iterator[ast.AST]:
 
 
 def _called(node: ast.Call, package: str) -> tuple[list[str], list[str], bool]:
-    """Modules that a call imports, packages below which it does, and whether it hides some."""
+    """Return the modules and the whole packages that a call may import, and whether it is opaque.
+
+    An opaque call may import anything.
+    """
     function = node.func
     name = function.attr if isinstance(function, ast.Attribute) else getattr(function, "id", "")
     if name in _BY_FILE:
@@ -137,7 +140,7 @@ def _called(node: ast.Call, package: str) -> tuple[list[str], list[str], bool]:
 
 
 def _absolute(name: str, package: str) -> str:
-    """A name that may begin with dots, as seen from a package; empty when it leads out of all."""
+    """Resolve a relative module name from `package`. Return "" if it goes above the top level."""
     rest = name.lstrip(".")
     up = len(name) - len(rest)
     if not up:
@@ -153,7 +156,7 @@ def _joined(source: str, name: str) -> str:
 
 
 def defining_module(name: str) -> str:
-    """Return the module behind a public name or an old name of the farm, or else `name` itself.
+    """Return the module that defines a public or old name of fuzzfarm, or else `name` itself.
 
     >>> defining_module("fuzzfarm.Violation"), defining_module("targets.oracles")
     ('fuzzfarm.targets.toolkit.oracles', 'fuzzfarm.targets.toolkit.oracles')
@@ -165,6 +168,6 @@ def defining_module(name: str) -> str:
 
 
 def parents(name: str) -> Iterator[str]:
-    """The packages around a module, which are imported before it, the outermost first."""
+    """Yield the parent packages of a module, outermost first. Python imports these before it."""
     parts = name.split(".")
     yield from (".".join(parts[:count]) for count in range(1, len(parts)))

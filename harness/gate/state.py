@@ -1,4 +1,4 @@
-"""The home in which a gate works: it knows what the real one knows, and changes nothing there."""
+"""The gate's own state directory, which starts from the real one and leaves it unchanged."""
 
 from __future__ import annotations
 
@@ -15,18 +15,19 @@ from fuzzfarm.harness.home import Home, open_home, unwritable
 from fuzzfarm.targets.support.errors import FarmError
 
 FOLDER: Final = "gate"
-"""Name of the gate's home below the real one."""
+"""The name of the gate's state directory inside the real one."""
 _LOCK: Final = ".lock"
 _SHARED: Final = ("corpus", "envs")
-"""Folders that are those of the real home: a gate only reads the one, and the other is a cache."""
+"""The folders shared with the real state directory: the corpus is only read, and envs is a
+cache."""
 
 
 @contextlib.contextmanager
 def working_home(home: Home) -> Iterator[Home]:
-    """A home with the crashes of `home` and its corpus, made anew for each gate.
+    """Yield a fresh state directory for a gate, with the crashes and the corpus of `home`.
 
-    What the last gate found stays there until the next one, so that it can be replayed. FarmError
-    while another gate works on the same home.
+    The crashes that a gate finds stay there until the next gate, so that they can be replayed.
+    Raise FarmError if another gate is using the same state directory.
     """
     root = home.root / FOLDER
     try:
@@ -40,7 +41,8 @@ def working_home(home: Home) -> Iterator[Home]:
                 f"another fuzz gate works on {home.root}: wait for {locks.holder(lock)} to end, "
                 "or give this gate a home of its own with --home DIR"
             )
-        own = open_home(root)  # only now: it makes folders that another gate may be removing
+        # Do this under the lock, because another gate may be removing these folders.
+        own = open_home(root)
         _renew(home, own)
         yield own
     finally:

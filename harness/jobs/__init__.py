@@ -1,1 +1,1 @@
-"""One check on one subject: where it runs, and how the farm talks to the process that does it."""
+"""Jobs (one check on one subject): their environments and the control of their processes."""

@@ -1,7 +1,7 @@
-"""Environments with a subject taken from a folder of source, e.g. one revision of a checkout.
+"""Builds environments in which the subject comes from a source folder, such as a git revision.
 
-What can be built is installed by uv with all that it needs; a folder that has nothing to build is
-put on the path as it is. The target that tests it stays the one of today.
+A folder with a build file is installed by uv, with its dependencies. Any other folder is added to
+the import path as it is. The target always comes from the current code, not from that folder.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ def prepare(
     with_: tuple[str, ...] = (),
     limit_s: float = INSTALL_TIMEOUT_S,
 ) -> Environment:
-    """The environment for the subject of `selected` as it is in the folder `source`.
+    """Return an environment that has the subject of `selected` from the folder `source`.
 
-    `commit` names the state of the folder: what was made for it once is reused. MissingError when
-    it cannot be built within `limit_s`, or does not hold the subject's modules.
+    `commit` identifies the folder's content, so an environment built for it earlier is reused.
+    Raise MissingError if the build fails, exceeds `limit_s`, or lacks the subject's modules.
     """
     subject = selected.subject
     package = canonicalize_name(subject.package) if subject.package else None
@@ -63,7 +63,7 @@ def prepare(
 def _settle(
     site_packages: pathlib.Path, source: pathlib.Path, selected: Selected, builds: bool
 ) -> None:
-    """See to it that the subject's modules come from the revision, and the target from today."""
+    """Ensure that the subject comes from the revision and the target from the current code."""
     tops = sorted({name.partition(".")[0] for name in selected.subject.instrument})
     _forget(site_packages, selected, tops)
     if builds and all(_holds(site_packages, top) for top in tops):
@@ -74,7 +74,8 @@ def _settle(
         raise MissingError(f"it holds no module {' and no '.join(tops)}")
     copy = site_packages / _COPY
     shutil.copytree(root, copy, symlinks=True, ignore=shutil.ignore_patterns(".git"))
-    # Relative to site-packages, because the environment is moved; before what the farm brings.
+    # The path is relative to site-packages, because the environment is moved later. The file name
+    # sorts first, so that the revision takes precedence over the packages linked by fuzzfarm.
     (site_packages / "aa_source_of_the_subject.pth").write_text(f"{_COPY}\n", encoding="utf-8")
     _forget(copy, selected, tops)
 
@@ -86,7 +87,7 @@ def _holds(root: pathlib.Path, top: str) -> bool:
 
 
 def _forget(root: pathlib.Path, selected: Selected, tops: Sequence[str]) -> None:
-    """Remove an older state of the target itself, unless the subject lies in the same package."""
+    """Remove the revision's own copy of the target, unless the subject is in the same package."""
     top = selected.found.module.partition(".")[0]
     if top != FARM and top not in tops:
         shutil.rmtree(root / top, ignore_errors=True)

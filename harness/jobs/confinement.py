@@ -1,6 +1,7 @@
 """The supervisor's side of the sandbox: the command's temporary folder, and blocked attempts.
 
-A command has one such folder, which is made for its first confined child and removed when it ends.
+A command has one such folder. It is created for the first sandboxed child and removed when the
+command ends.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ class _Command:
                 Monitor(str(self.root), self._record_connection)
 
     def _record_connection(self, pid: int, address: str) -> None:
-        """Record that native code or a subprocess tried to connect; it is suspended meanwhile."""
+        """Record a connection attempt by native code or a subprocess, which is suspended
+        meanwhile."""
         group = os.getpgid(pid)
         if group not in self._denied_groups:
             self._denied_groups.add(group)

@@ -42,9 +42,10 @@ def build_lock(folder: pathlib.Path) -> pathlib.Path:
 
 @contextlib.contextmanager
 def building(folder: pathlib.Path) -> Iterator[None]:
-    """Wait up to `WAIT_S` for another process that builds the same environment.
+    """Take the build lock, waiting up to `WAIT_S` for another process that holds it.
 
-    The lock only saves work. Each process builds in a folder of its own, so it can go on without.
+    The lock only avoids duplicate work. Each process builds in its own folder, so it can continue
+    without the lock.
     """
     with build_lock(folder).open("w", encoding="utf-8") as file:
         if not locks.acquire(file.fileno(), WAIT_S, what=f"the environment {folder.name}"):

@@ -30,22 +30,25 @@ from fuzzfarm.targets.toolkit import input_sequences, notes
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
 
 MAX_PROGRAM = 20_000
-"""Characters of a test case that are shown."""
+"""The maximum number of characters that are shown of a test case."""
 MAX_NOTES = 40
 
 
 class ForkReplayer(Replayer):
-    """A child that imported one job's subject and forks a clean process for every input.
+    """A replayer whose child imports the subject once and forks a clean process for each input.
 
-    One input at a time: `run`, or `submit` and then `poll` until it answers. Its files are in
-    `folder`; those of an execution go with the next one.
+    It handles one input at a time: call `run`, or call `submit` and then `poll` until there is an
+    outcome. Its files are in `folder`, and those of an execution are removed when the next starts.
     """
 
     def __init__(
         self, job: Job, folder: pathlib.Path, *, steady: bool = False, instrumented: bool = False
     ) -> None:
-        """`steady`: nothing is judged by a clock, but for hangs. `instrumented`: the subject is
-        loaded as in a worker of the job."""
+        """Create a replayer.
+
+        With `steady`, only hang detection depends on a clock. With `instrumented`, the subject is
+        instrumented as in a fuzzing worker.
+        """
         selected = job.selected
         super().__init__(job)
         forking = job.engine.forking
@@ -57,14 +60,14 @@ class ForkReplayer(Replayer):
         self._input = self._folder = folder / "0"
         self._number = 0
         self._is_single = True
-        """Whether the input needs none before it, each with a time limit of its own."""
+        """Whether the input is a single one, and not a sequence with a time limit for each part."""
         self._extra_s = 0.0
         self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
         self._began_s = self._starved_s = 0.0
-        """When the silence that is measured began, and for how long the process had been without a
-        processor by then."""
+        """The start of the current timeout period, and the process's CPU wait time at that
+        point."""
         self._nudges: list[signal.Signals] = []
         self._outcome: Outcome | None = None
         self._is_loading = False
@@ -78,11 +81,11 @@ class ForkReplayer(Replayer):
         self._spec = dataclasses.replace(self._spec, job=job.name, check=job.selected.check_name)
         self._limit_s = check.timeout_s + GRACE_S
         self._deaf_s = (SWALLOWED + 1) * check.timeout_s
-        """CPU seconds after which its own watch has nothing more to say."""
+        """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
         self._memory_bytes = 2 * check.memory_mib << 20
 
     def poll_loaded(self) -> bool | None:
-        """Return whether the child of `prepare` could load the job; None while it is at work."""
+        """Return whether the child from `prepare` loaded the job, or None while it is loading."""
         worker = self._worker
         if worker is None:
             return False
@@ -93,16 +96,17 @@ class ForkReplayer(Replayer):
         return False if has_ended or is_late else None
 
     def prepare(self) -> Worker:
-        """The child, started if there is none: it imports the subject before any input comes."""
+        """Return the child, and start it if necessary. It imports the subject before any input."""
         worker = self._worker
         if worker is None or worker.ended() is not None or self._pid == worker.pid:
-            self.close()  # one that could not fork ran the last input itself, and is about to end
+            # A child that could not fork ran the last input itself, and is about to exit.
+            self.close()
             program = self._job.usual_engine.replay(self._job.setting)
             worker = self._worker = Worker(program, self._spec, requests=True)
         return worker
 
     def submit(self, data: bytes) -> None:
-        """Begin to run `data`. Only when not busy."""
+        """Start running `data`. The replayer must not be busy."""
         worker = self.prepare()
         shutil.rmtree(self._folder, ignore_errors=True)
         self._number += 1
@@ -124,18 +128,19 @@ class ForkReplayer(Replayer):
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
     def poll(self) -> Outcome | None:
-        """The outcome once there is one. Never blocks."""
+        """Return the outcome, or None if there is none yet, without blocking."""
         worker = self._worker
         if worker is None or not self._busy:
             return None
         code = worker.ended()
         for message in worker.messages():
             self._take(message, self._folder)
-            # A fork ends after its refusal, and that end must not count for the next input.
+            # A fork exits after it reports `Refused`, and that exit must not be attributed to the
+            # next input.
             over = isinstance(message, Ended if self._pid is not None else Ended | Refused)
             if over and self._outcome is not None and not self._looks_again(worker, self._outcome):
                 self._busy = False
-                if self._pid is None:  # it cannot load the check, and is about to end
+                if self._pid is None:  # the child cannot load the check, and is about to exit
                     self.close()
                 return self._settled(self._outcome)
         if code is not None:
@@ -146,8 +151,10 @@ class ForkReplayer(Replayer):
         return None
 
     def outline(self, data: bytes, *, spare: bool) -> outlines.Outline:
-        """The outline that one execution of `data` shows, with spare steps or without; empty unless
-        it is a test case whose process survives."""
+        """Run `data` once and return the outline of its test case, with or without spare steps.
+
+        The outline is empty if the input is not a Hypothesis test case or crashes its process.
+        """
         self._spare = spare
         try:
             self.run(data)
@@ -156,22 +163,22 @@ class ForkReplayer(Replayer):
         return outlines.read(self._folder)
 
     def _looks_again(self, worker: Worker, outcome: Outcome) -> bool:
-        """Run an input that killed its process once more, now without a limit on its memory.
+        """Run an input that crashed its process again without a memory limit, and return True.
 
-        C code that does not look at what an allocation returned dies natively where memory is
-        refused; whether it would have died anyway is what tells its bug from our limit.
+        C code that does not check its allocations crashes when it reaches the memory limit. The
+        second run distinguishes that from a real bug. Return False if no second run is needed.
         """
         failure = outcome.failure
         if self._death_within_limit is not None or failure is None or failure.kind != "death":
             return False
-        if failure.type in EXTERNAL or self._pid == worker.pid:  # it could not fork: it is gone
+        if failure.type in EXTERNAL or self._pid == worker.pid:  # without a fork, the child is gone
             return False
         self._death_within_limit = failure
         self._ask(worker, limited=False)
         return True
 
     def _settled(self, outcome: Outcome) -> Outcome:
-        """The outcome as it counts; a test case's failure begins with what the test case is."""
+        """Return the final outcome, with the test case or the notes before the failure's text."""
         outcome = self._of_both_looks(outcome)
         story = "" if outcome.failure is None else self._program() or self._notes()
         if outcome.failure is None or not story:
@@ -237,12 +244,12 @@ class ForkReplayer(Replayer):
         return as_hang(failure)
 
     def _hurry(self, worker: Worker) -> None:
-        """End an execution that neither uses CPU time nor ends, as `Worker.nudge_if_silent`."""
+        """Signal an execution that has exceeded its time limit, like `Worker.nudge_if_silent`."""
         is_unlimited = self._death_within_limit is not None or self._spec.memory_limit == "resident"
         if self._pid is not None and is_unlimited:
             self._end_if_too_big(self._pid)
         if self._pid is not None and self._is_deaf(self._pid):
-            self._began_s, self._starved_s = -math.inf, 0.0  # no grace would help
+            self._began_s, self._starved_s = -math.inf, 0.0  # waiting longer would not help
         limit_s = START_LIMIT_S if self._pid is None else self._limit_s + self._extra_s
         limit_s += SILENCE_S if self._is_loading else 0.0
         passed_s = time.monotonic() - self._began_s
@@ -250,19 +257,19 @@ class ForkReplayer(Replayer):
             return
         without_s = starved_s(self._pid or worker.pid)
         if passed_s - (without_s - self._starved_s) < limit_s:
-            return  # on a busy machine, time without a processor is no silence
+            return  # on a busy machine, time spent waiting for a CPU does not count
         if self._pid is None:
             worker.kill()
         elif self._nudges:
             self._began_s = time.monotonic() - limit_s + NUDGE_S
             self._starved_s = without_s
             if self._nudges[0] == signal.SIGUSR1 and self._used_s(self._pid) > self._deaf_s:
-                self._nudges.pop(0)  # that wakes only who sleeps
+                self._nudges.pop(0)  # SIGUSR1 only helps with a sleeping process
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._pid, self._nudges.pop(0))
 
     def _is_deaf(self, pid: int) -> bool:
-        """Whether a fork with one input has computed for longer than its own watch would let it."""
+        """Return whether a fork with one input has used more CPU time than its watchdog allows."""
         is_fork = self._worker is not None and pid != self._worker.pid
         is_unwarned = signal.SIGUSR1 in self._nudges and self._outcome is None
         is_watched = is_fork and is_unwarned and self._is_single and not self._is_loading
@@ -273,7 +280,10 @@ class ForkReplayer(Replayer):
         return used_s(pid) - self._loaded_s
 
     def _end_if_too_big(self, pid: int) -> None:
-        """Address space is not limited in the second look, so what is really used has to be."""
+        """Kill the process if its resident memory is too large.
+
+        This is the only memory limit for a process whose address space is unlimited.
+        """
         if resident_bytes(pid) > self._memory_bytes:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)

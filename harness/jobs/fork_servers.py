@@ -1,7 +1,7 @@
-"""Processes that import a subject once for all jobs on it, seen from outside.
+"""Controls fork servers: processes that import a subject once and fork a worker for each job.
 
-The first one is started before the command line is read (`early`), so that it imports while the run
-is planned.
+The first fork server is started before the command line is parsed (see `early_start`), so that it
+does its imports while the run is being planned.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class Prepared:
-    """A prepared process; `started`: the one that is there already."""
+    """A fork server. It takes over the process `started` if given, or else starts a new one."""
 
     def __init__(self, python: str, started: early_start.Started | None = None) -> None:
         self.pid, control, log_fd = started or early_start.start(python)
@@ -39,7 +39,7 @@ class Prepared:
         self._code: int | None = None
 
     def poll(self) -> int | None:
-        """Exit code, as `subprocess.Popen` gives it; None while it runs."""
+        """Return the exit code as `subprocess.Popen` does, or None while the process is running."""
         return self._reap(os.WNOHANG)
 
     def _reap(self, how: int) -> int | None:
@@ -49,9 +49,9 @@ class Prepared:
         return self._code
 
     def fork(self, module: str, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
-        """A worker for the job of this spec file, with its events, statistics and log.
+        """Fork a worker for the job in the file `spec`, with descriptors for events, stats and log.
 
-        ConnectionError when the process takes no more jobs.
+        Raise ConnectionError if the fork server accepts no more jobs.
         """
         self._number += 1
         try:
@@ -59,7 +59,7 @@ class Prepared:
         except ConnectionError:
             if self._number > 1:
                 raise
-            # It never had a job: it ended as it started, and the worker's end will say so.
+            # The fork server failed at startup. `Fork.poll` reports that as the end of the worker.
         return Fork(self, self._number, spec.with_name("log.txt"))
 
     def ask(self, request: dict[str, Any], fds: tuple[int, ...] = ()) -> None:
@@ -67,11 +67,11 @@ class Prepared:
         socket.send_fds(self._control, [json.dumps(request).encode()], fds)
 
     def early_words(self) -> bytes:
-        """What it printed before it had a job: why it could not start."""
+        """Return the output from before the first job, which explains a failure to start."""
         return b"" if self._log_fd is None else os.pread(self._log_fd, 1 << 20, 0)
 
     def close(self) -> None:
-        """End it, and with it all that it forked."""
+        """Kill the fork server and all of its forks."""
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.pid, signal.SIGKILL)
         self._reap(0)
@@ -83,9 +83,9 @@ class Prepared:
 
 
 class Fork:
-    """A worker's process, of which its events tell: `hear` them. Otherwise as `subprocess.Popen`.
+    """A forked worker process, with an interface like that of `subprocess.Popen`.
 
-    `pid` is 0 until it exists.
+    Its state is learned from the messages that are passed to `hear`. `pid` is 0 until it exists.
     """
 
     def __init__(self, prepared: Prepared, number: int, log: pathlib.Path) -> None:
@@ -97,29 +97,29 @@ class Fork:
         self._fd: int | None = None
 
     def hear(self, message: Message) -> None:
-        """Take in what a message says of the process."""
+        """Update the state of the process from a message."""
         match message:
             case Begun(pid=pid):
                 self._forget()
                 self.pid = pid
-                with contextlib.suppress(ProcessLookupError):  # it has ended, as we shall hear
+                with contextlib.suppress(ProcessLookupError):  # a later message reports its exit
                     self._fd = descriptors.of_process(self.pid)
             case Ended(code=code):
                 self._code = code
-            case Apart():  # the prepared process took no more jobs
+            case Apart():  # the fork server accepts no more jobs
                 self._code = 0
 
     def request(self, line: bytes) -> None:
-        """Have it forked again, as the JSON says."""
+        """Ask the fork server to fork this worker again, with the JSON settings in `line`."""
         path = self._log.with_name("again.json")  # it may be longer than a datagram
         path.write_bytes(line)
         try:
             self._prepared.ask({"number": self._number, "again": str(path)})
         except ConnectionError:
-            self._code = 0  # its process is gone, or takes no more requests
+            self._code = 0  # the fork server has exited, or accepts no more requests
 
     def poll(self) -> int | None:
-        """Exit code of the worker, or of the process that it was to be forked from."""
+        """Return the exit code of the worker or of its fork server, or None while both run."""
         if self._code is None:
             self._code = self._prepared.poll()
             if self._code is not None and not self.pid:
@@ -128,7 +128,10 @@ class Fork:
         return self._code
 
     def wait(self, timeout: float | None = None) -> int:
-        """Exit code once it has ended, 0 if it is not known yet; else subprocess.TimeoutExpired."""
+        """Wait for the worker to end, and return its exit code, or 0 if that is not known yet.
+
+        Raise subprocess.TimeoutExpired on timeout.
+        """
         if self._fd is not None:
             ended = select.poll()
             ended.register(self._fd, select.POLLIN)
@@ -137,7 +140,7 @@ class Fork:
         return self.poll() or 0
 
     def close(self) -> None:
-        """Give its descriptor back; one that does not exist yet never will."""
+        """Release the process descriptor. If the worker is not forked yet, kill its fork server."""
         if not self.pid and self.poll() is None:
             self._prepared.close()
         self._forget()
@@ -149,7 +152,7 @@ class Fork:
 
 
 def subject_of(job: Job) -> Hashable:
-    """What jobs have in common whose workers come from one prepared process."""
+    """Return a key that is equal for all jobs that can share a fork server."""
     found, subject = job.selected.found, job.selected.subject_name
     permissions = job.selected.check.permissions  # a process cannot leave its sandbox
     engines = job.engine.name, job.usual_engine.name
@@ -157,16 +160,17 @@ def subject_of(job: Job) -> Hashable:
 
 
 class Stock:
-    """The prepared processes of a run: one for each subject, engine and interpreter."""
+    """The fork servers of a run: one for each subject, engine and interpreter."""
 
     def __init__(self, *, apart: bool = False) -> None:
-        """`apart`: one for each job, so that none finds there what another one left."""
+        """With `apart`, give each job its own fork server, so that jobs share no state."""
         self._apart = apart
         self._of: dict[Hashable, Prepared] = {}
         self._all: list[Prepared] = []
 
     def begin(self, job: Job) -> Begin | None:
-        """Return the function that forks a worker for the job; None if its engine cannot fork."""
+        """Return the function that forks a worker for the job, or None if its engine cannot
+        fork."""
         if job.engine.forking is None:
             return None
         module = job.engine.forking.module
@@ -175,7 +179,7 @@ class Stock:
 
         def begin(spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
             if subject in self._of:
-                with contextlib.suppress(ConnectionError):  # it takes no more jobs, or has ended
+                with contextlib.suppress(ConnectionError):  # it accepts no more jobs, or has exited
                     return self._of[subject].fork(module, spec, fds)
             prepared = self._of[subject] = self._new(python)
             return prepared.fork(module, spec, fds)
@@ -190,7 +194,7 @@ class Stock:
         return self._all[-1]
 
     def close(self) -> None:
-        """End all of them, and one that no job had a use for."""
+        """Kill all fork servers, including one that was started early and never used."""
         unused = [Prepared(sys.executable, started) for started in early_start.first]
         early_start.first.clear()
         for prepared in (*self._all, *unused):

@@ -1,5 +1,8 @@
-"""Where packages come from, as the user's project tells uv: nothing else of its settings may reach
-an environment of the farm, or a pinned version would not be the one that was asked for."""
+"""Reads the package indexes from the uv settings of the user's project.
+
+No other project setting may affect the environments that fuzzfarm builds, or uv could install a
+different version than the pinned one.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +19,13 @@ from packaging.requirements import InvalidRequirement, Requirement
 from packaging.utils import canonicalize_name
 
 OF_PROJECT: Final = ("UV_CONSTRAINT", "UV_BUILD_CONSTRAINT", "UV_OVERRIDE", "UV_EXCLUDE_NEWER")
-"""Variables that change which versions uv chooses."""
+"""Environment variables that change which versions uv chooses."""
 _NAMED: Final = re.compile(r"([\w.-]+)=(.+)", re.ASCII)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Index:
-    """One package index of uv's settings. `is_explicit`: it serves only packages that name it."""
+    """A package index in uv's settings. An explicit index serves only the packages that name it."""
 
     url: str
     name: str = ""
@@ -35,10 +38,10 @@ class Index:
 
 
 def variables(start: pathlib.Path, wanted: Sequence[str] = ()) -> dict[str, str]:
-    """Environment variables for uv, which is to run outside of the project that `start` is in.
+    """Return the environment for running uv outside the project that contains `start`.
 
-    An index that the project keeps for certain packages is among them, as the first one, when one
-    of the requirements `wanted` is such a package.
+    The variables pass on the project's indexes. If the project assigns an index to one of the
+    requirements in `wanted`, that index comes first.
     """
     found = {name: value for name, value in os.environ.items() if name not in OF_PROJECT}
     folder, settings = _settings(start)
@@ -62,13 +65,13 @@ def variables(start: pathlib.Path, wanted: Sequence[str] = ()) -> dict[str, str]
 
 
 def only(start: pathlib.Path, package: str) -> Index | None:
-    """The one index that the project takes the package from; None where it names none."""
+    """Return the index that the project assigns to a package, or None if it assigns none."""
     folder, settings = _settings(start)
     return next(iter(_own(settings, list(_indexes(folder, settings)), [package])), None)
 
 
 def with_login(url: str, environ: Mapping[str, str]) -> str:
-    """The address of an index with the login that variables have for its name, if it has one."""
+    """Return an index URL with the credentials that `UV_INDEX_<NAME>_*` provides for it, if any."""
     for index in _named(environ):
         if _plain(index.url) == _plain(url):
             prefix = f"UV_INDEX_{re.sub('[^A-Z0-9]', '_', index.name.upper())}_"
@@ -85,7 +88,7 @@ def with_login(url: str, environ: Mapping[str, str]) -> str:
 
 
 def _named(environ: Mapping[str, str]) -> Iterator[Index]:
-    """Indexes with a name: those of variables, then those of the user's and the machine's files."""
+    """Yield the named indexes from environment variables, then from user and system settings."""
     told = f"{environ.get('UV_INDEX', '')} {environ.get('UV_DEFAULT_INDEX', '')}"
     for text in told.split():
         if found := _NAMED.fullmatch(text):
@@ -101,7 +104,8 @@ def _named(environ: Mapping[str, str]) -> Iterator[Index]:
 
 
 def _indexes(folder: pathlib.Path, settings: Mapping[str, Any]) -> Iterator[Index]:
-    """The indexes of a file in uv's order, the default one as the last of each way to write it."""
+    """Yield the indexes of a settings file in uv's order: `index`, `extra-index-url`,
+    `index-url`."""
     tables = settings.get("index", ())
     for table in tables if isinstance(tables, list) else ():
         if isinstance(table, dict) and isinstance(table.get("url"), str):
@@ -121,7 +125,7 @@ def _indexes(folder: pathlib.Path, settings: Mapping[str, Any]) -> Iterator[Inde
 def _own(
     settings: Mapping[str, Any], indexes: Sequence[Index], wanted: Sequence[str]
 ) -> list[Index]:
-    """The indexes that the project's `sources` name for one of the wanted packages."""
+    """Return the indexes that the project's `sources` assign to any of the wanted packages."""
     names = set()
     for text in wanted:
         try:
@@ -137,14 +141,18 @@ def _own(
 
 
 def _settings(start: pathlib.Path) -> tuple[pathlib.Path, Mapping[str, Any]]:
-    """The nearest folder that has settings for uv, and these; none when they cannot be read (uv
-    would have complained of them in the user's own commands), or uv is told to read no project."""
+    """Return the nearest folder that has uv settings, and those settings.
+
+    The settings are empty if uv is configured to ignore project files. Unreadable files are
+    skipped, because uv reports them in the user's own commands.
+    """
     if os.environ.get("UV_CONFIG_FILE") or _is_set(os.environ.get("UV_NO_CONFIG", "")):
         return start, {}
     for folder in (start, *start.parents):
         project = (_read(folder / "pyproject.toml") or {}).get("tool", {}).get("uv")
         settings = _read(folder / "uv.toml")
-        if settings is not None:  # it wins, but only a project can say where a package comes from
+        # Uv.toml takes precedence, but only pyproject.toml can have `sources`.
+        if settings is not None:
             own = project.get("sources", {}) if isinstance(project, dict) else {}
             return folder, {**settings, "sources": own}
         if isinstance(project, dict):
@@ -164,12 +172,12 @@ def _is_set(text: str) -> bool:
 
 
 def _plain(url: str) -> str:
-    """An address without a login, to compare it."""
+    """Return a URL without its credentials, for comparison."""
     parts = urllib.parse.urlsplit(url)
     return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl().rstrip("/")
 
 
 def _absolute(folder: pathlib.Path, link: object) -> str:
-    """An address as it is, a path from where it was meant."""
+    """Return a URL unchanged, or a path resolved relative to `folder`."""
     text = str(link)
     return text if "://" in text else str(folder / text)

@@ -1,4 +1,4 @@
-"""Which interpreter runs the workers of a job."""
+"""The Python environment in which the workers of a job run."""
 
 from __future__ import annotations
 
@@ -8,8 +8,11 @@ import pathlib
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Environment:
-    """An interpreter for a worker, the version of the subject's package that was installed for it
-    (None: none was), and whether it was made just now."""
+    """A worker's interpreter.
+
+    `version` is the version of the subject's package that is installed for it, or None. `created`
+    is whether the environment has just been built.
+    """
 
     python: pathlib.Path
     version: str | None

@@ -1,4 +1,4 @@
-"""The log of a worker, which never holds a secret."""
+"""The log of a worker, with secrets masked."""
 
 from __future__ import annotations
 

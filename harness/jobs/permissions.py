@@ -103,7 +103,7 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
     _make_folders(_paths(variables, here.folder), selected.name)
     named = [*_paths(permissions.write, here.folder), *_allowed_by_settings(here)]
     system = _system_folders() if permissions.system_folders else []
-    # Any of these may lie in a temporary folder, and is not temporary for that.
+    # These folders stay protected even if they are inside a temporary folder.
     repository = [folder for folder in start.parents if (folder / ".git").exists()][:1]
     owned = [str(path.resolve()) for path in (start, here.folder, *repository, home) if path]
     owned += [path for path in _paths(("~",), start) if path not in system]

@@ -1,4 +1,4 @@
-"""How a child speaks to the supervisor: lines on a pipe, read without ever waiting."""
+"""A pipe from which the supervisor reads a child's messages line by line, without blocking."""
 
 from __future__ import annotations
 
@@ -7,24 +7,24 @@ import os
 
 READ_BYTES = 1 << 16
 READS = 64
-"""Number of reads at a time, at most: a child that writes without end must not hold up the rest."""
+"""The maximum reads per call, so that a child that writes endlessly cannot stall the supervisor."""
 MAX_LINE_BYTES = 16 << 20
-"""A child that writes a longer line than this is broken; the line is dropped."""
+"""The maximum length of a line. A longer one indicates a broken child and is dropped."""
 
 
 class Pipe:
-    """The reading end of a child's pipe: whole lines, never blocking."""
+    """The reading end of a child's pipe. It returns whole lines and never blocks."""
 
     def __init__(self) -> None:
         self.fd, self.child_fd = os.pipe()
         os.set_blocking(self.fd, False)
         self._rest: list[bytes] = []
-        """Pieces of a line whose end has not come yet: joined once, however many they are."""
+        """The pieces of an incomplete line, which are joined only once the line is complete."""
         self._rest_bytes = 0
         self._dropping = False
 
     def lines(self) -> list[bytes]:
-        """Lines that arrived since the last call."""
+        """Return the complete lines that have arrived since the last call."""
         chunks = []
         with contextlib.suppress(BlockingIOError):
             for _ in range(READS):
@@ -44,7 +44,7 @@ class Pipe:
         return lines
 
     def _keep(self, piece: bytes) -> None:
-        """Add to the line that has no end yet, or drop it once it is too long."""
+        """Append to the incomplete line, or drop that line once it is too long."""
         if piece:
             self._rest.append(piece)
             self._rest_bytes += len(piece)
@@ -52,9 +52,9 @@ class Pipe:
             self._rest, self._dropping = [], True
 
     def close_child(self) -> None:
-        """After the child was started, its end belongs to it alone."""
+        """Close this process's copy of the writing end, after the child has started."""
         os.close(self.child_fd)
 
     def close(self) -> None:
-        """Give the descriptor back."""
+        """Close the reading end."""
         os.close(self.fd)

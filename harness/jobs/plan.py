@@ -1,4 +1,4 @@
-"""From selections to jobs: what runs, in which interpreter, with which inputs."""
+"""Turns selections into jobs, each with its check, subject, interpreter and inputs."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ from fuzzfarm.targets.toolkit.kinds import (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Job:
-    """One check on one subject; `lane` counts its workers from 1 when it has several."""
+    """One check on one subject. `lane` numbers parallel workers of the same check, from 1."""
 
     selected: Selected
     environment: Environment
     with_: tuple[str, ...] = ()
     lane: int = 1
     asked_engine: str | None = None
-    """The engine that was asked for; None: the usual one of the check's kind."""
+    """The engine that the user requested, or None for the default engine of the check."""
     home: pathlib.Path | None = None
     """The state directory, which the sandbox protects even inside a temporary folder."""
     uninstrumented: tuple[str, ...] = ()
@@ -50,24 +50,24 @@ class Job:
 
     @property
     def setting(self) -> Setting:
-        """The argument with which an engine makes a program for this job."""
+        """The argument from which an engine builds a worker program for this job."""
         return Setting(self.selected, self.environment.python)
 
     @property
     def name(self) -> str:
-        """`resp:parse@redis-py`, and `#2` for a second worker."""
+        """The job's name, such as `resp:parse@redis-py`, with `#2` appended for a second worker."""
         return self.selected.name + (f"#{self.lane}" if self.lane > 1 else "")
 
     @property
     def package(self) -> str:
-        """What a crash id is made of: the distribution, or the subject when the farm has it."""
-        if self.engine.capabilities.tests_project:  # the path of the tests must not count
+        """The name that goes into crash IDs: the subject's distribution, or else its own name."""
+        if self.engine.capabilities.tests_project:  # the path of the tests must not affect IDs
             return spelled(self.selected.subject_name).name
         return self.selected.subject.package or self.selected.subject_name
 
     @property
     def subject_version(self) -> str | None:
-        """Version of the distribution that is tested; None for a subject of the farm's own."""
+        """The version of the distribution under test, or None if the subject has no package."""
         package = self.selected.subject.package
         if package is None:
             return None
@@ -75,9 +75,10 @@ class Job:
 
     @property
     def is_reference(self) -> bool:
-        """Whether the subject is one of the farm's own, in which no bug is expected."""
+        """Whether the subject is a built-in reference implementation, where no bug is expected."""
         found = self.selected.found
-        subject = found.target.subject(self.selected.subject_name)  # without what a check requires
+        # Without the check's requirements.
+        subject = found.target.subject(self.selected.subject_name)
         program = any(text.startswith(PROGRAM) for text in subject.requires)
         others = found.target.on_purpose or subject.package or subject.argument or program
         suite = self.engine.capabilities.is_finite  # its scenarios may test the user's project
@@ -91,7 +92,7 @@ class Job:
         )
 
     def spec(self, folder: pathlib.Path) -> Spec:
-        """What any child of the job is told, which works in this folder."""
+        """Return the specification for a child process of this job that works in `folder`."""
         engine = self.usual_engine
         forking = engine.forking or Forking("")
         return Spec(
@@ -115,25 +116,25 @@ class Job:
 
     @property
     def inputs(self) -> Inputs:
-        """What its inputs look like."""
+        """The format of the job's inputs."""
         return self.selected.check.inputs(self.selected.subject)
 
     @property
     def corpus(self) -> str:
-        """Name of the corpus that it shares with all who read such inputs."""
+        """The name of the corpus, which all jobs of the check with this input format share."""
         check, name = self.selected.check_name, self.inputs.name
         return f"{check}-{name}" if name else check
 
     @property
     def dictionary(self) -> pathlib.Path | None:
-        """The hand-written libFuzzer dictionary of its inputs, when there is one."""
+        """The path of the hand-written libFuzzer dictionary, or None if there is none."""
         name = self.inputs.dictionary
         path = self.selected.found.corpus / name if name else None
         return path if path is not None and path.is_file() else None
 
     @property
     def seeds(self) -> pathlib.Path:
-        """Folder of the seeds that come with the target; need not exist."""
+        """The folder of the seeds that come with the target. It may not exist."""
         return self.selected.found.corpus / self.inputs.seeds
 
 
@@ -145,12 +146,12 @@ def make_jobs(
     parallel: int,
     engine: str | None = None,
 ) -> tuple[list[Job], list[str]]:
-    """The jobs of these selections, with a second worker and more where cores would be idle; and
-    one line for each selected job that cannot run here.
+    """Return the jobs for the selections, and a message for each job that cannot run here.
 
-    Makes the environments of pinned versions. `engine`: instead of the usual one. FarmError for a
-    selection that names nothing or that the engine cannot drive, MissingError for a version that
-    cannot be installed or a requirement that is not met.
+    Jobs get extra workers if cores would otherwise be idle. The environments of pinned versions are
+    built here. `engine` overrides the default engine. Raise FarmError if a selection matches
+    nothing or the engine does not support it. Raise MissingError if a version cannot be installed
+    or a requirement is not met.
     """
     selected, missing = require(select(texts, registry), pinned=bool(with_))
     extra = tuple(with_)
@@ -165,7 +166,7 @@ def make_jobs(
         job.sandbox()  # a mistake in the settings is reported before anything starts
     for path in dict.fromkeys(job.dictionary for job in single if not job.selected.found.built_in):
         if path is not None:
-            dictionaries.read(path)  # a mistake in it is told now, not by each worker
+            dictionaries.read(path)  # report a syntax error once, not in each worker
     lanes = max(1, parallel // max(len(single), 1))
     jobs = [
         dataclasses.replace(job, lane=lane + 1)
@@ -180,6 +181,6 @@ def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environm
         return Environment(pathlib.Path(sys.executable), None)
     from fuzzfarm.harness.jobs.environments import (
         prepare,
-    )  # what reads requirements takes long to import
+    )  # requirement parsing is slow to import
 
     return prepare(home.envs, item.subject, item.version, with_, item.found.brings)

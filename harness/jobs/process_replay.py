@@ -69,7 +69,7 @@ class ProcessReplayer(Replayer):
 
     def _end_if_late(self, worker: Worker) -> None:
         """Abort a process that is past its deadline, and kill it if it still does not end."""
-        # On a busy machine, time without a processor does not count.
+        # On a busy machine, time spent waiting for a CPU does not count.
         late_s = time.monotonic() - starved_s(worker.pid) - self._deadline_s
         if late_s > NUDGE_S and self._is_late:
             worker.kill()

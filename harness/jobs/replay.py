@@ -14,21 +14,25 @@ from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 START_LIMIT_S = 60.0
-"""Wall seconds that a process has to import what it needs."""
+"""The time that a replay process has for its imports, in wall-clock seconds."""
 GRACE_S = 3.0
-"""Wall seconds beyond a check's own time-out before a silent replay counts as a hang."""
+"""The wall-clock seconds beyond a check's timeout after which a silent replay is a hang."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """How one execution ended: no `failure`: the check passed; `refused`: it did not take place."""
+    """The result of one execution.
+
+    `failure` is None if the check passed. `refused` is the reason why the input could not be run,
+    if so.
+    """
 
     failure: Failure | None = None
     fingerprint: str | None = None
     refused: str | None = None
     exit_code: int = 0
     smaller: bytes = b""
-    """A smaller input with the same failure, if the process found one on its way."""
+    """A smaller input with the same failure, if the process found one."""
 
 
 class Replayer(abc.ABC):

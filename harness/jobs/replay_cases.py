@@ -1,4 +1,4 @@
-"""What is to be run again: an input, on what, and how it is known; and running it."""
+"""Prepares a stored crash or an input file for replay, and provides a replayer for it."""
 
 from __future__ import annotations
 
@@ -19,14 +19,15 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LARGEST_BYTES = 64 << 20
-"""Size of the largest file that is taken as an input."""
+"""The maximum size of a file that is accepted as an input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """An input, what to run it on, and the fingerprint it is known by (None: not known).
+    """An input to replay, the selection to run it on, and its expected fingerprint, if known.
 
-    `found_on` is the version that it was found on, where what is installed now stands for that.
+    If the installed code is used instead of a pinned version, `found_on` is the version on which
+    the crash was found.
     """
 
     data: bytes
@@ -37,10 +38,11 @@ class Case:
 
 
 def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> Case:
-    """The case of a stored crash, on the version it was found on unless `selection` says otherwise.
+    """Return the replay case for a stored crash. It runs on the version on which the crash was
+    found, unless `selection` is given.
 
-    A version that the farm has beside it needs no environment of its own, and one that came from a
-    folder has none: what is installed from there now stands for it.
+    If that version is already installed, it needs no separate environment. If it was installed from
+    a source folder, it cannot be rebuilt, so the currently installed code is used instead.
     """
     target_of(crash, registry)
     example = crash.example
@@ -54,7 +56,7 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
 
 
 def target_of(crash: Crash, registry: Registry) -> Found:
-    """The crash's target; FarmError where it is not known."""
+    """Return the target of a crash. Raise FarmError if that target is not available here."""
     if crash.target not in registry.found:
         raise FarmError(
             f"{crash.id} is of target {crash.target!r}, which is not known here: go to the project "
@@ -64,7 +66,7 @@ def target_of(crash: Crash, registry: Registry) -> Found:
 
 
 def job_of(case: Case, registry: Registry, home: Home) -> Job:
-    """The one job of the case; makes its environment. FarmError when it means several."""
+    """Return the case's job and build its environment. Raise FarmError if several jobs match."""
     jobs, _ = make_jobs([case.selection], registry, home, case.requirements, 1)
     if len(jobs) != 1:
         names = ", ".join(job.name for job in jobs)
@@ -73,7 +75,7 @@ def job_of(case: Case, registry: Registry, home: Home) -> Job:
 
 
 def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Sighting:
-    """A failure of the job's subject on an input, at that moment (Unix seconds), not yet tried."""
+    """Return an unconfirmed occurrence of a failure in this job, at the Unix time `time_s`."""
     selected = job.selected
     return Sighting(
         target=selected.found.name,
@@ -93,7 +95,7 @@ def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -
 
 @contextlib.contextmanager
 def replaying(home: Home, job: Job) -> Iterator[Replayer]:
-    """A process that has imported the job's subject and forks for every input."""
+    """Yield a replayer for the job, which works in a temporary folder and is closed on exit."""
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("replay-", home.runs) as folder:
         replayer = replayer_for(job, folder)
@@ -104,7 +106,7 @@ def replaying(home: Home, job: Job) -> Iterator[Replayer]:
 
 
 def _is_installed(selection: str, registry: Registry) -> bool:
-    """Whether the pinned version is the one that the farm has beside it."""
+    """Return whether the selection's pinned version is installed in the current environment."""
     item = select([selection], registry)[0]
     package = item.subject.package
     return package is not None and installed(package) == item.version

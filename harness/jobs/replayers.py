@@ -11,7 +11,7 @@ from fuzzfarm.harness.jobs.replay import Replayer
 
 
 def replayer_for(job: Job, folder: pathlib.Path, *, steady: bool = False) -> Replayer:
-    """Return a replayer that works in `folder`. With `steady`, only hangs depend on a clock."""
+    """Return a replayer that works in `folder`. With `steady`, only hang detection uses a clock."""
     if job.usual_engine.forking is None:
         return ProcessReplayer(job, folder)
     return ForkReplayer(job, folder, steady=steady)

@@ -1,6 +1,6 @@
-"""A child process seen from outside: start, pause, resume, ask, wait, kill; its pipes and its end.
+"""Controls a child process: starts, pauses, resumes and kills it, and reads its messages.
 
-Every child leads its own process group, so that whatever it starts is stopped with it.
+Every child leads its own process group, so that its subprocesses are stopped with it.
 """
 
 from __future__ import annotations
@@ -28,37 +28,40 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
 NUDGE_S = 2.0
-"""Wall seconds that a nudged child has to react."""
+"""The time that a child has to react to a wake or abort signal, in wall-clock seconds."""
 DEAF_S = 1.0
-"""CPU seconds in silence after which Python code hears no signal: its watch, whose signal comes all
-the time, would have said something."""
+"""The CPU seconds without a message after which a child is assumed not to handle signals.
+
+Otherwise its watchdog, which runs on a periodic signal, would have sent a message.
+"""
 
 
 class Process(Protocol):
-    """A worker's process; `poll` and `wait` are those of `subprocess.Popen`. A `pid` of 0 says that
-    it does not exist yet."""
+    """A worker's process, with `poll` and `wait` as in `subprocess.Popen`.
+
+    `pid` is 0 until the process exists.
+    """
 
     pid: int
 
     def poll(self) -> int | None:
-        """Exit code, negative for a signal; None while it runs. Never blocks."""
+        """Return the exit code (negative for a signal), or None while running, without blocking."""
 
     def wait(self, timeout: float | None = None) -> int:
-        """Exit code once it ended; subprocess.TimeoutExpired when it does not in time."""
+        """Wait for the exit code. Raise subprocess.TimeoutExpired on timeout."""
 
     def request(self, line: bytes) -> None:
-        """Send it a request; one that died hears nothing."""
+        """Send a request to the process. The request is dropped if the process has exited."""
 
     def hear(self, message: Message) -> None:
-        """Take in what it says."""
+        """Update the state of the process from one of its messages."""
 
     def close(self) -> None:
-        """Give back what belongs to it, once it was killed."""
+        """Release the resources of the process after it has been killed."""
 
 
 Begin = Callable[[pathlib.Path, tuple[int, int, int]], Process]
-"""Function from a spec file and the descriptors of events, statistics and log to a worker's
-process."""
+"""A function that starts a worker from a spec file and descriptors for events, stats and log."""
 
 
 class _Started:
@@ -87,7 +90,7 @@ class _Started:
             stdin.flush()
 
     def hear(self, message: Message) -> None:
-        """Take a message about the process itself; nothing in it is news here."""
+        """Ignore the message, because `subprocess.Popen` already tracks this process."""
 
     def close(self) -> None:
         if self._process.stdin is not None:
@@ -131,20 +134,20 @@ class Worker:
             undo.pop_all()
         self.paused = False
         self.heard_s = time.monotonic()
-        """When the child last said something, later by the time that it was paused since."""
+        """The time of the child's last message, moved forward by the time it was paused since."""
         self._paused_s = self.heard_s
         self._used_s = 0.0
-        """CPU seconds that the process that executes had used when it said that."""
+        """The CPU seconds that the executing process had used at its last message."""
         self._nudged_s: float | None = None
         self._starved_s = 0.0
-        """Seconds that it had waited for a processor by then."""
+        """The seconds that the process had waited for a CPU when it was last signalled."""
         self._hung = False
         self._used_too_much = False
         self._fork: int | None = None
 
     @property
     def pid(self) -> int:
-        """Process id, also the id of its process group."""
+        """The process ID, which is also the ID of its process group."""
         return self._process.pid
 
     @property
@@ -153,15 +156,15 @@ class Worker:
         return self._messages.fd, self._stats.fd
 
     def request(self, record: dict[str, Any]) -> None:
-        """Send one line to a child started with `requests`; one that died hears nothing."""
+        """Send a line of JSON to a child started with `requests`. It is dropped after an exit."""
         self.request_bytes((json.dumps(record) + "\n").encode())
 
     def request_bytes(self, data: bytes) -> None:
-        """Send a request in a form of the child's own."""
+        """Send a request that is already encoded in the child's own format."""
         self._process.request(data)
 
     def messages(self) -> list[Message]:
-        """Return the new messages: the child's own, and those that its output stands for."""
+        """Return the new messages that the child sent, followed by those parsed from its output."""
         # The output is read first, so that none of it overtakes the child's `Begun`.
         output = self._stats.lines()
         heard = [said for said in map(from_line, self._messages.lines()) if said is not None]
@@ -177,41 +180,42 @@ class Worker:
         return heard
 
     def ended(self) -> int | None:
-        """Exit code, negative for a signal; None while it runs. Never blocks."""
+        """Return the exit code (negative for a signal), or None while running, without blocking."""
         code = self._process.poll()
         self._log.copy(ended=code is not None)
         return code
 
     def send(self, number: signal.Signals) -> None:
-        """Signal the process that executes: the child, or the fork that it named last."""
+        """Send a signal to the executing process: the child's latest fork, or else the child."""
         pid = self._fork or self.pid
         if pid and self._process.poll() is None:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
 
     def pause(self) -> None:
-        """Stop the whole process group where it stands."""
+        """Suspend the whole process group."""
         self._send_group(signal.SIGSTOP)
         self.paused = True
         self._paused_s = time.monotonic()
 
     def resume(self) -> None:
-        """Go on from there."""
+        """Resume the process group after `pause`."""
         self._send_group(signal.SIGCONT)
         self.paused = False
-        # A pause neither adds to a silence nor ends it: hangs are noticed over many short turns.
+        # A pause neither extends nor resets the time without a message, so that a hang is detected
+        # across many short time slices.
         now_s = time.monotonic()
         self.heard_s = min(self.heard_s + now_s - self._paused_s, now_s)
         if self._nudged_s is not None:
             self._nudged_s += now_s - self._paused_s
 
     def ask_to_stop(self) -> None:
-        """SIGTERM, also to a paused child."""
+        """Send SIGTERM to the process group, and resume it if it is paused."""
         self._send_group(signal.SIGTERM)
         self._send_group(signal.SIGCONT)
 
     def wait(self, timeout_s: float) -> bool:
-        """Whether the child ended within the time."""
+        """Wait for the child to end, and return whether it did so within the timeout."""
         try:
             self._process.wait(max(timeout_s, 0.0))
         except subprocess.TimeoutExpired:
@@ -220,12 +224,12 @@ class Worker:
         return True
 
     def kill(self) -> None:
-        """SIGKILL to the whole group, and wait for the child."""
+        """Send SIGKILL to the whole process group, and wait for the child."""
         self._send_group(signal.SIGKILL)
         self._process.wait()
 
     def close(self) -> None:
-        """Kill what is left of the group and close the pipes; call once, after the last reading."""
+        """Kill the process group and close the pipes. Call this once, after the last read."""
         self.kill()
         self._process.close()
         self._messages.close()
@@ -242,7 +246,7 @@ class Worker:
         wake, abort = self._program.wake_signal, self._program.abort_signal
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
-        # On a busy machine it may have to wait for a processor before it can react.
+        # On a busy machine, the child may have to wait for a CPU before it can react.
         starved = starved_s(self._fork or self.pid)
         if self._nudged_s is not None:
             now -= starved - self._starved_s
@@ -258,7 +262,7 @@ class Worker:
             self._send_group(signal.SIGKILL)
 
     def abort(self) -> None:
-        """End the process that executes, with its stack if the engine has a signal for that."""
+        """End the executing process, with a stack trace if the engine has a signal for that."""
         self.send(self._program.abort_signal or signal.SIGKILL)
 
     def limit_resident_memory(self, limit_mib: int) -> None:
@@ -269,7 +273,7 @@ class Worker:
             self.send(signal.SIGKILL)
 
     def death(self, code: int) -> Failure | None:
-        """Return the failure that ended the child; None if it only asks to be restarted."""
+        """Return the failure that ended the child, or None if it only asks to be restarted."""
         # Few children die, and importing this module would delay the start of every run.
         from fuzzfarm.harness.failures.failure import as_hang
 
@@ -297,7 +301,7 @@ class Worker:
 
 
 def starved_s(pid: int) -> float:
-    """Seconds that a process was ready to run while others had the processors; 0 if unknown."""
+    """Return the seconds that a process has spent waiting for a CPU, or 0 if that is unknown."""
     try:
         text = pathlib.Path(f"/proc/{pid}/schedstat").read_text(encoding="ascii")
         return int(text.split()[1]) / 1e9
@@ -306,7 +310,7 @@ def starved_s(pid: int) -> float:
 
 
 def used_s(pid: int) -> float:
-    """CPU seconds that a process spent in its own code, not in the kernel; 0 if it has ended."""
+    """Return the user-mode CPU seconds of a process, or 0 if it has ended."""
     try:
         text = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
         return int(text.rpartition(")")[2].split()[11]) / os.sysconf("SC_CLK_TCK")

@@ -1,1 +1,1 @@
-"""A run: which jobs work when, what they find, and what is said of it."""
+"""Fuzzing runs: scheduling jobs, confirming their crashes and reporting events."""

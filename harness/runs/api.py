@@ -30,7 +30,7 @@ __all__ = ["Run", "RunRequest", "run"]
 POLL_S: Final = 0.02
 """Interval between two checks for new events."""
 CLOSE_S: Final = 30.0
-"""Time that a stopped run has to end in order before it is killed."""
+"""How long a stopped run may take to shut down gracefully before it is killed."""
 _CHUNK_BYTES: Final = 1 << 16
 _PROGRAM: Final = """\
 import sys
@@ -73,7 +73,10 @@ class Run(Iterator[dict[str, Any]]):
             raise
 
     def stop(self) -> None:
-        """Ask the run to end in order, without waiting. The remaining events still arrive."""
+        """Ask the run to shut down gracefully, without waiting.
+
+        The remaining events still arrive.
+        """
         self._process.stop()
 
     def close(self) -> None:
@@ -114,7 +117,7 @@ class _Process:
                     pass_fds=passed,
                     process_group=0,  # the caller decides what Ctrl-C means
                 )
-            with contextlib.suppress(ConnectionError):  # `next_event` reports the early death
+            with contextlib.suppress(ConnectionError):  # `next_event` reports the early exit
                 self._control.sendall(f"{request.to_json()}\n".encode(), socket.MSG_NOSIGNAL)
             self._resources = stack.pop_all()
 
@@ -135,7 +138,7 @@ class _Process:
             self._closed.wait(POLL_S)
 
     def stop(self) -> None:
-        """Ask the process to end its run in order."""
+        """Ask the supervisor process to shut down gracefully."""
         with contextlib.suppress(OSError):  # the socket is closed, so the run is over
             self._control.shutdown(socket.SHUT_WR)
 

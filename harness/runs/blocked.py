@@ -1,4 +1,4 @@
-"""Turns the attempts that the sandbox blocked into events, and those into lines for a person."""
+"""Converts operations that the sandbox blocked to events, and formats them for the console."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]
 def event_of(
     attempt: Attempt, folder: pathlib.Path | None = None, options: str = ""
 ) -> AttemptBlocked:
-    """Return the event of an attempt. Its input is stored in `folder`, so that it can be replayed.
+    """Return the event for a blocked attempt, and store its input in `folder` for replay.
 
-    `options` end the replay command.
+    `options` is appended to the replay command.
     """
     data, replay = attempt.data, ""
     if data is not None and folder is not None:
@@ -41,7 +41,7 @@ def event_of(
 
 
 def doubt(found: CrashFound) -> str:
-    """Return a warning for a crash that a silent denial of the kernel may have caused, or ""."""
+    """Return a warning if the sandbox may have caused a crash by silently denying access, or ""."""
     if _DENIED.search(found.title) is None:
         return ""
     return (
@@ -51,7 +51,7 @@ def doubt(found: CrashFound) -> str:
 
 
 def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
-    """Yield the report of one attempt: what it was, its input, and the setting that allows it."""
+    """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
     prefix = f"{job}: " if job else ""
     resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
     yield f"{prefix}{BLOCKED} {blocked.action} {resource}"

@@ -1,6 +1,6 @@
-"""What a person sees of a run: a live table on a terminal, plain lines elsewhere, then a summary.
+"""The console output of a run: a live table or plain progress lines, followed by a summary.
 
-The live view and the plain lines go to stderr, the summary to stdout.
+The live table is used on a terminal. Progress goes to stderr, and the summary goes to stdout.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.runs.live_table import Screen
 
 PLAIN_EVERY_S: Final = 10.0
-"""Wall seconds between two plain progress lines of a job."""
+"""The interval between two plain progress lines of a job, in wall-clock seconds."""
 DEATHS_SHOWN: Final = 3
-"""Deaths of one job's workers told in lines of their own; the rest is counted."""
+"""The number of worker crashes that are printed for each job. Further ones are only counted."""
 _WISHES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
-"""Variables by which a user may want a live view where no terminal is seen."""
+"""Environment variables that can request the live table even when stderr is not a terminal."""
 
 
 class Console:
-    """A sink of events for people; it gives the terminal back at `RunFinished`."""
+    """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
     def __init__(self) -> None:
         self._screen: Screen | None = None
@@ -49,7 +49,7 @@ class Console:
         self._began: set[str] = set()
         self._began_s = time.monotonic()
         self._end_s: float | None = None
-        """When the budget is used up; None: the run ends after a number of executions."""
+        """The time at which the budget ends, or None if the run is not limited by time."""
         self._jobs: tuple[str, ...] = ()
 
     def hear(self, said: Said) -> None:
@@ -66,7 +66,8 @@ class Console:
                 self._progress[job] = progress
                 self._state.pop(job, None)
                 self._plain(job, progress)
-            case CrashFound() as found if self._screen is None:  # it shows the latest ones itself
+            # The live table shows crashes itself.
+            case CrashFound() as found if self._screen is None:
                 self._line(f"{job}: {crash_line(found)}")
             case WorkerDied() as died:
                 self._mourn(job, died)
@@ -112,7 +113,7 @@ class Console:
         else:
             try:
                 sys.stderr.write(text + "\n")
-            except OSError:  # chatter that nobody takes must not cost the run
+            except OSError:  # a failed progress line must not abort the run
                 descriptors.discard(sys.stderr.fileno())
 
     def _mourn(self, job: str, died: WorkerDied) -> None:
@@ -132,7 +133,7 @@ class Console:
         self._line(", ".join(filter(None, (f"{job}: {_progress_text(progress)}", left))))
 
     def _passed(self) -> str:
-        """Words for the time that is left, or that passed where the run has no budget."""
+        """Return the remaining time as text, or the elapsed time if the run has no time budget."""
         if self._end_s is None:
             return f"{time.monotonic() - self._began_s:.0f} s"
         return f"{max(self._end_s - time.monotonic(), 0.0):.0f} s left"
@@ -145,7 +146,7 @@ class Console:
         sys.stdout.flush()
 
     def _idle(self, run: RunFinished) -> str:
-        """A line for jobs that never began: a green run says nothing of them."""
+        """Return a line about the jobs that never started, which a passing run has not tested."""
         began = self._began | self._heard.finished.keys() | self._heard.refused.keys()
         idle = [job for job in self._jobs if job not in began]
         if not idle:

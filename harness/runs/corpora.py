@@ -1,4 +1,4 @@
-"""The corpora of a run: jobs that read the same kind of inputs of a target share one."""
+"""The corpora of a run. Jobs of one check that take the same input format share a corpus."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ CLAIMS, INBOXES = ".claims", ".new"
 
 
 class Corpora:
-    """The corpora of one run on a home."""
+    """The corpora that one run uses in a state directory."""
 
     def __init__(self, home: Home, run: str) -> None:
         self._home = home
@@ -22,7 +22,7 @@ class Corpora:
         self._made: dict[pathlib.Path, Corpus] = {}
 
     def of(self, job: Job) -> Corpus:
-        """The corpus of a job of this run."""
+        """Return the corpus of a job."""
         target = job.selected.found.name
         folder = self._home.corpus(target, job.corpus)
         if folder not in self._made:
@@ -42,10 +42,10 @@ def worker_folders(corpus: Corpus) -> tuple[pathlib.Path, pathlib.Path]:
 
 
 def reader_of(job: Job) -> str:
-    """Name of the reader whose needs a job stands for: its subject's, apart where an unusual
-    engine was asked for.
+    """Return the name under which the job's results are recorded in the corpus index.
 
-    What one engine needs, another may see nothing in.
+    This is the subject's name, plus the engine's name if the job does not use the default engine.
+    An input that adds coverage for one engine may add none for another.
     """
     name = job.selected.subject_name
     return name if job.engine is job.usual_engine else f"{name}~{job.engine.name}"

@@ -1,7 +1,7 @@
-"""The corpus of one check: content-addressed files in one folder that all its subjects share.
+"""The corpus of one check: a folder of content-addressed files that all its subjects share.
 
-Nothing here reads the whole corpus: its files are listed, and each is looked into by the worker
-that measures it (`harness/workers/corpus_backlog.py`).
+This module only lists the files and never reads the whole corpus. Each file is read by the worker
+that measures its coverage (`harness/workers/corpus_backlog.py`).
 """
 
 from __future__ import annotations
@@ -26,19 +26,21 @@ from fuzzfarm.harness.runs.seeds import too_big
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 _SHA1 = re.compile(r"[0-9a-f]{40}")
 SETTLED_S = 600.0
-"""A file whose content does not fit its name is being written, by a worker that may be paused just
-now, unless it is older than this."""
+"""The age at which a file whose content does not match its hash name counts as damaged.
+
+A younger file may still be being written by a paused worker.
+"""
 CLOCK_TICK_S = 0.1
-"""A new file may seem older than this moment by less than this."""
+"""The clock resolution allowed for: a new file's timestamp may lag by up to this many seconds."""
 FOREIGN_S = 0.2
-"""Seconds at a time for files that are not named by their content."""
+"""The time limit for one pass over the files that are not named by their hash, in seconds."""
 LISTING_SHARE = 0.01
-"""Part of the time that may go into listing the folder: it is rarer, the more there is to list."""
+"""The share of time spent listing the folder. A larger folder is therefore listed less often."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Adopted:
-    """Inputs that became part of the corpus, as (sha256, size in bytes); and what was set aside."""
+    """The inputs added to the corpus as (SHA-256, size in bytes), and messages about problems."""
 
     kept: tuple[tuple[str, int], ...] = ()
     problems: tuple[str, ...] = ()
@@ -46,14 +48,14 @@ class Adopted:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Unfit:
-    """Why a file is no input; `settled`: it will not become one either."""
+    """The reason why a file is not a valid input. `settled` means that waiting will not help."""
 
     reason: str
     settled: bool = True
 
 
 class Corpus:
-    """`folder` holds the inputs, `set_aside` what was damaged."""
+    """A corpus whose inputs are in `folder`. Damaged files are moved to `set_aside`."""
 
     def __init__(
         self,
@@ -67,24 +69,24 @@ class Corpus:
         self.claims = claims
         self.inbox = inbox
         self.measured = self.removed = 0
-        """Inputs that workers of this run measured, and those of them that nobody needed."""
+        """How many inputs this run's workers measured, and how many were removed as redundant."""
         self._set_aside = set_aside
         self._max_size_bytes = max_size_bytes
         self._names: set[str] = set()
-        """Files of the folder, as of the last look."""
+        """The names of the files in the folder when it was last listed."""
         self._foreign: collections.deque[str] = collections.deque()
-        """Files that are not named by their content, or did not fit it when a worker read them."""
+        """Files to examine, because they are not named by their hash or do not match it."""
         self._subjects: frozenset[str] = frozenset()
-        """Names of the subjects that run now."""
+        """The names of the subjects in the current run."""
         self._prepared_s = time.time() - CLOCK_TICK_S
         self._look_s = 0.0
         self._changed_ns = 0
 
     def prepare(self, subjects: Collection[str] = ()) -> Adopted:
-        """Make the folders, and take in what a person or a killed run left there.
+        """Create the folders, and add the files that a user or a killed run left in them.
 
-        It is claimed for these subjects. Each job asks for it before it begins; what comes during
-        the run may still be being written.
+        The added inputs are marked as not yet measured for `subjects`. Each job calls this method
+        before it starts; on later calls, new files may still be being written.
         """
         first = not self._look_s
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -99,9 +101,10 @@ class Corpus:
             return self._adopt(itertools.chain(left, self._waiting()), subjects, settled=first)
 
     def adopt(self, subjects: Collection[str], *, settled: bool = False) -> Adopted:
-        """Take in what came since the last call, from workers and by itself.
+        """Add the inputs that workers found, or that appeared in the folder, since the last call.
 
-        `settled`: nobody writes any more, so what does not fit its name now never will.
+        `settled` means that all writers have finished, so a file that does not match its hash name
+        is damaged.
         """
         if settled or time.monotonic() >= self._look_s:
             came = dict.fromkeys(self._look(), CLAIMED)
@@ -114,7 +117,10 @@ class Corpus:
         return adopted
 
     def judge(self, subject: str, verdicts: Mapping[str, str], damaged: Iterable[str] = ()) -> None:
-        """Take in what a worker measured: by sha256, what its subject makes of the input."""
+        """Record a worker's verdicts on inputs (by SHA-256), and remove redundant inputs.
+
+        The files in `damaged` are queued for examination.
+        """
         self._foreign.extend(damaged)
         if verdicts:
             self.measured += len(verdicts)
@@ -122,7 +128,7 @@ class Corpus:
             self.removed += self.claims.judge(subject, verdicts, self._remove, rivals)
 
     def size(self) -> int:
-        """Number of inputs."""
+        """Return the number of inputs."""
         return len(self._names)
 
     def _remove(self, name: str) -> None:
@@ -131,11 +137,12 @@ class Corpus:
             self._names.discard(name)
 
     def _look(self) -> list[str]:
-        """List the folder, if it changed; returns inputs that were not there the last time."""
+        """List the folder if it has changed, and return the inputs that are new since last time."""
         changed_ns = self.folder.stat().st_mtime_ns
         if changed_ns == self._changed_ns:
             return []
-        # Another change in the same tick of the file system's clock would leave no trace.
+        # A recent timestamp is not trusted, because a second change within the same clock tick
+        # would not alter it.
         self._changed_ns = changed_ns if time.time_ns() - changed_ns > 1e9 else 0
         began_s = time.monotonic()
         names = os.listdir(self.folder)  # noqa: PTH208 - three times as fast as pathlib
@@ -149,9 +156,9 @@ class Corpus:
         return inputs
 
     def _waiting(self) -> Iterator[tuple[pathlib.Path, str]]:
-        """Files of the folder whose content is to be looked at, for so long as that may take."""
+        """Yield the files that need to be examined, for at most `FOREIGN_S` seconds."""
         end_s = time.monotonic() + FOREIGN_S
-        for _ in range(len(self._foreign)):  # those that are not settled come back
+        for _ in range(len(self._foreign)):  # unfinished files are appended again
             if time.monotonic() > end_s:
                 return
             yield self.folder / self._foreign.popleft(), ""
@@ -163,7 +170,7 @@ class Corpus:
         *,
         settled: bool,
     ) -> Adopted:
-        """Take files into the corpus, each with the subject whose worker found it, if one did."""
+        """Add files to the corpus. Each comes with the subject whose worker found it, or ""."""
         kept: list[tuple[str, int]] = []
         problems: list[str] = []
         verdicts: dict[str, dict[str, str]] = {subject: {} for subject in subjects}
@@ -182,7 +189,7 @@ class Corpus:
             if path.name != name:
                 try:
                     path.replace(self.folder / name)
-                except FileNotFoundError:  # another run on this home was faster
+                except FileNotFoundError:  # another run has already moved the file
                     continue
                 if path.parent == self.folder:
                     self._names.discard(path.name)
@@ -198,7 +205,7 @@ class Corpus:
         return Adopted(tuple(kept), tuple(problems))
 
     def _note(self, subject: str, verdicts: Mapping[str, str]) -> None:
-        """Write down what is new to a subject: a claim says less than what it measured."""
+        """Record the verdicts that are new for a subject. A claim never replaces a measurement."""
         if verdicts:
             known = self.claims.verdicts(subject)
             new = {
@@ -209,10 +216,10 @@ class Corpus:
             self.claims.write(subject, new)
 
     def _read(self, path: pathlib.Path) -> bytes | Unfit | None:
-        """The content of a file that is an input; None when it is gone."""
+        """Return a file's content, or `Unfit` if it is not a valid input, or None if it is gone."""
         try:
             status = path.stat()
-            if not stat.S_ISREG(status.st_mode):  # reading a named pipe would never end
+            if not stat.S_ISREG(status.st_mode):  # reading a named pipe would block forever
                 return Unfit("it is not a regular file")
             if status.st_size > self._max_size_bytes:
                 return Unfit(too_big(status.st_size, self._max_size_bytes))
@@ -241,7 +248,7 @@ class Corpus:
 
 
 def _fits(name: str, data: bytes) -> bool:
-    """Whether a name that is a hash is that of the content."""
+    """Return whether the content matches the file name. A name that is not a hash always does."""
     if _SHA256.fullmatch(name):
         return hashlib.sha256(data).hexdigest() == name
     return not _SHA1.fullmatch(name) or hashlib.sha1(data).hexdigest() == name

@@ -1,4 +1,4 @@
-"""What each subject makes of the inputs that they share: which of them may go, which must stay."""
+"""Tracks which inputs of a shared corpus each subject needs, and removes those that none needs."""
 
 from __future__ import annotations
 
@@ -15,53 +15,53 @@ from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger, lines_
 from fuzzfarm.targets.support.errors import FarmError
 
 LONGEST_NAME = 80
-"""Characters of a subject's name that name its ledger."""
+"""The maximum number of characters of a subject's name in the file name of its corpus index."""
 FEW_LINES = 10_000
-"""A ledger of so few lines is not worth writing anew."""
+"""The number of lines below which a corpus index is not worth compacting."""
 BRIEF_S = 1.0
 """Seconds that a run waits for the lock before it goes on without it."""
 LOCK_TIMEOUT_S = 30.0
 """Seconds that a command waits for the lock if it cannot work without it."""
 _UNSAFE = re.compile(r"[^A-Za-z0-9_.+=-]+")
 OLD_COUNT = ".needed"
-"""Ends the names of files that older homes have beside the ledgers."""
+"""The suffix of obsolete files that older state directories have next to the corpus indexes."""
 
 
 class Claims:
-    """Ledgers of one folder, one for each subject, which several runs may write at once.
+    """The corpus indexes of one corpus, one for each subject. Several runs may write at once.
 
-    Appending a verdict is safe without the folder's lock. Removing inputs and rewriting a ledger
-    need the lock, and are put off while another process keeps it.
+    Appending a verdict is safe without the folder's lock. Removing inputs and rewriting an index
+    need the lock, and are postponed while another process holds it.
     """
 
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
         self._ledgers: dict[pathlib.Path, Ledger] = {}
         self._put_off: dict[str, list[str]] = {}
-        """Inputs that each subject found idle while the lock was not available."""
+        """For each subject, the inputs that it found redundant while the lock was not available."""
         self._is_blocked = False
         self.notices: list[str] = []
         """Messages for the user that the run has not shown yet."""
 
     def prepare(self) -> None:
-        """Make the folder."""
+        """Create the folder, and remove obsolete files from it."""
         self._folder.mkdir(parents=True, exist_ok=True)
         for old in self._folder.glob(f"*{OLD_COUNT}"):
             old.unlink(missing_ok=True)
 
     def path(self, subject: str) -> pathlib.Path:
-        """The ledger of a subject, whose name may hold anything: an address, a path."""
+        """Return the path of a subject's index. The subject's name may be an address or a path."""
         name = _UNSAFE.sub("-", subject)[:LONGEST_NAME]
         if name != subject:
             name += f"-{hashlib.sha256(subject.encode()).hexdigest()[:12]}"
         return self._folder / name
 
     def verdicts(self, subject: str) -> Mapping[str, str]:
-        """What the subject makes of each input, by sha256, as of now."""
+        """Return the subject's current verdict on each input, by SHA-256."""
         return self._verdicts(self.path(subject))
 
     def write(self, subject: str, verdicts: Mapping[str, str]) -> None:
-        """Note what the subject makes of inputs, by sha256."""
+        """Append the subject's verdicts on inputs, by SHA-256, to its index."""
         if verdicts:
             with self.locked_if_free():
                 self._ledger(self.path(subject)).write(verdicts)
@@ -73,10 +73,11 @@ class Claims:
         remove: Callable[[str], None],
         rivals: Collection[str] = (),
     ) -> int:
-        """Note what came of measuring, and `remove` what no subject needs; returns how many went.
+        """Record measured verdicts, `remove` the inputs that no subject needs, and count those.
 
-        `rivals` run as well: they may need whatever they have not measured yet.
-        Inputs go before it is written that they were measured, so a killed run leaves none behind.
+        `rivals` are the other subjects in the run, which may need any input that they have not
+        measured yet. Inputs are removed before the verdicts are written, so that a killed run
+        leaves no redundant input that is marked as measured.
         """
         open_to = {self.path(rival) for rival in rivals}
         idle = [name for name, verdict in verdicts.items() if verdict == IDLE]
@@ -104,7 +105,8 @@ class Claims:
         return len(gone)
 
     def tidy(self, subject: str, folder: pathlib.Path) -> None:
-        """Write a ledger anew when most of its lines are outdated, or of inputs that are gone."""
+        """Compact a subject's index if most of its lines are outdated or refer to removed
+        inputs."""
         self.verdicts(subject)
         if self._ledger(self.path(subject)).lines < FEW_LINES:
             return
@@ -128,7 +130,7 @@ class Claims:
 
     @contextlib.contextmanager
     def locked_if_free(self) -> Iterator[bool]:
-        """Hold the lock if it is available within `BRIEF_S`, and provide whether it was."""
+        """Hold the lock if it is available within `BRIEF_S`, and yield whether it is held."""
         descriptor = os.open(self._folder, os.O_RDONLY)
         try:
             is_locked = locks.acquire_briefly(descriptor, BRIEF_S)

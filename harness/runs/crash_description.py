@@ -1,4 +1,4 @@
-"""What a person needs of a crash: what failed, where, on which input, and whose code it is."""
+"""Describes a crash for the run summary: the failure, its location, its input and its package."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.toolkit import input_sequences, notes
 
 MOST_LETTERS: Final = 70
-"""Letters of an input, or of a line of code, that are shown."""
+"""The number of characters that are shown of an input or of a line of code."""
 MOST_LINES: Final = 12
-"""Lines of a test case that are shown, the last ones."""
+"""The number of lines that are shown from the end of a test case."""
 MOST_DETAIL: Final = 450
 """The number of characters that are shown of a note, or of a line of a violation."""
 MOST_CAUSES: Final = 8
@@ -28,7 +28,10 @@ _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
 def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
-    """The crash with its smallest input so far; `suffix` ends the command that replays it."""
+    """Return the event that describes a crash, with its smallest input so far.
+
+    `suffix` is appended to the replay command.
+    """
     example = crash.example
     frame = blamed(example.failure, example.own)
     place = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
@@ -66,7 +69,7 @@ def _cut_line(line: str) -> str:
 
 
 def _test(crash: Crash, job: Job) -> str:
-    """Return the name of the Hypothesis test that failed; empty for a check of bytes."""
+    """Return the name of the Hypothesis test that failed, or "" for a check that takes bytes."""
     inputs = job.usual_engine.inputs
     if inputs.test_name is not None:
         return inputs.test_name(input_sequences.split(crash.example.shown)[-1]) or ""
@@ -81,12 +84,14 @@ def _causes(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _cause(failure: Failure, cause: Failure, own: tuple[str, ...]) -> str:
-    """Return the title that the failure would have if this cause were all that its groups hold."""
+    """Return the title that the failure would have if its exception groups held only `cause`."""
     return title(with_group_calls(failure, cause), own)
 
 
 def preview(data: bytes) -> str:
-    """Bytes as a literal of Python, text where they are text; what is too long ends in `…`.
+    """Return the data as a Python literal: a string if it is printable text, or else bytes.
+
+    A long literal is truncated and ends in `…`.
 
     >>> preview(b"a=1"), preview(b"\\xff1")
     ("'a=1'", "b'\\\\xff1'")
@@ -102,7 +107,7 @@ def preview(data: bytes) -> str:
 
 
 def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
-    """The input as lines of text: of a test case, what it does, as its replay told."""
+    """Return the input as lines of text. A test case is shown as the steps from its replay."""
     inputs = input_sequences.split(crash.example.shown)
     if crash.kind == "leak" and (len(inputs) > 1 or not is_bytes):
         what = "input" if is_bytes else "test case"
@@ -115,8 +120,10 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
 
 
 def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
-    """Inputs that have to run before the crash's own, as lines; of test cases only their number,
-    since their bytes tell a person nothing."""
+    """Return lines for the inputs that must run before the crashing input.
+
+    Test cases are only counted, because their bytes are not readable.
+    """
     inputs = () if crash.kind == "leak" else input_sequences.split(crash.example.shown)[:-1]
     if is_bytes or not inputs:
         return tuple(map(preview, inputs[-MOST_LINES:]))
@@ -124,7 +131,7 @@ def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
 
 
 def _short(file: str) -> str:
-    """A file as seen from the working directory, or from where packages are installed."""
+    """Return a file's path relative to the working directory or to `site-packages`."""
     path = pathlib.Path(file)
     if path.is_relative_to(pathlib.Path.cwd()):
         return str(path.relative_to(pathlib.Path.cwd()))
@@ -136,7 +143,7 @@ def _cut(text: str) -> str:
 
 
 def lines(found: CrashTold, state: str) -> Sequence[str]:
-    """The crash in a few lines, none longer than it has to be."""
+    """Return the lines that show a crash in the summary of a run."""
     size = f"{found.size_bytes:,} byte" + ("" if found.size_bytes == 1 else "s")
     what = [f"{found.crash}  {state}", *(f"  {line}" for line in (found.test, found.title) if line)]
     if found.place:
@@ -146,7 +153,7 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
     what += [f"  {line}" for line in (*found.notes, *found.details)]
     if found.whose:
         what.append(f"  {_attribution(found)}")
-    if found.notes:  # they show what the input stands for
+    if found.notes:  # the notes already show what the input means
         what.append(f"  input of {size}")
     elif len(found.input) == 1:
         what.append(f"  input of {size}: {found.input[0]}")

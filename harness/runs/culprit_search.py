@@ -14,23 +14,26 @@ from collections.abc import Generator, Iterable, Sequence
 from typing import Final
 
 MAX_EXPERIMENTS: Final = 60
-"""Experiments after which the search settles for the smallest set that it knows."""
+"""The number of experiments after which the search returns the smallest set found so far."""
 MAX_FUNCTIONS: Final = 8
-"""Functions of one module, or within one function, beyond which the whole is excluded."""
+"""If more functions than this must be excluded, their whole module or outer function is."""
 Names = tuple[str, ...]
 Steps = Generator[Names, bool, None]
-"""Yields exclusions, and is sent whether the failure disappears with them."""
+"""A generator that yields sets of exclusions and is sent whether each one removes the failure."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Candidates:
-    """The code that is instrumented: for each name its parts, and under "" the modules."""
+    """The instrumented code as a tree. `parts` maps a name to its functions, and "" to modules."""
 
     parts: dict[str, list[str]]
 
     @classmethod
     def read(cls, listing: str, evidence: str) -> Candidates:
-        """Read the listing of a probe. Names that come later in the failure's text come first."""
+        """Parse a probe's listing of the instrumented code, and rank the names by suspicion.
+
+        Names that appear later in `evidence`, the text of the failure, come first.
+        """
         mentions = {found[0]: found.start() + 1 for found in re.finditer(r"\w+", evidence)}
         parents: dict[str, str] = {}
         ranks: dict[str, int] = {}
@@ -43,7 +46,7 @@ class Candidates:
             module = record["module"]
             for name in record["parents"]:
                 ranks[name] = mentions.get(re.split(r"[.:]", name)[-1], 0)
-            # Many modules have a function of the same name, so their own mention weighs more.
+            # Many modules have functions of the same name, so a mention of the module counts more.
             is_named = ranks[module] > 0 or record["file"] in evidence
             best = max(ranks[name] for name in record["parents"])
             ranks[module] = best + is_named * len(evidence)
@@ -54,17 +57,17 @@ class Candidates:
 
 
 class Search:
-    """Narrows down a set of exclusions; `names` is at each moment one that is known to help."""
+    """A search for minimal exclusions. `names` is always a set known to remove the failure."""
 
     def __init__(self, candidates: Candidates, excluded: Iterable[str] = ()) -> None:
-        """`excluded` are names that the job excludes already, which did not help."""
+        """Start a search. `excluded` are the names that the job already excludes without effect."""
         self._parts = candidates.parts
         self._excluded = frozenset(excluded)
         self._left = MAX_EXPERIMENTS
         self.names: Names = tuple(self._parts_of(""))
 
     def steps(self) -> Steps:
-        """Find the modules, then their functions, then the functions within those."""
+        """Narrow the exclusions down to modules, then to functions, then to nested functions."""
         yield from self._reduce((), self.names, MAX_EXPERIMENTS)
         waiting = list(self.names)
         for name in waiting:
@@ -87,10 +90,11 @@ class Search:
         return [part for part in self._parts.get(name, ()) if part not in self._excluded]
 
     def _reduce(self, fixed: Names, names: Sequence[str], most: int, too_few: int = 0) -> Steps:
-        """Find a minimal subset of `names`, which help as a whole; `too_few` of the first do not.
+        """Find a minimal subset of `names` whose exclusion removes the failure.
 
-        The last name of the shortest prefix that helps is needed. The search then continues among
-        the names before it, and gives up once `most` are needed.
+        Excluding all of `names` is known to work, and excluding only the first `too_few` is known
+        not to. The last name of the shortest working prefix is needed. The search then continues
+        among the names before it, and gives up once `most` names are needed.
         """
         needed: Names = ()
         while names and len(needed) < most and self._left > 0:

@@ -15,9 +15,9 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.culprit_search import Candidates, Names, Search
 
 REPEATS: Final = 5
-"""Executions that must all fail with instrumentation, and as many that must all pass without."""
+"""The number of executions that must all fail with instrumentation, and all pass without it."""
 FEW_REPEATS: Final = 2
-"""The same where each one takes long, as a hang does."""
+"""The smaller number of executions that is used when each one is slow, as a hang is."""
 LOAD: Final = "load"
 """The kind of failure of a job that cannot be loaded."""
 SETUP: Final = "setup"
@@ -26,8 +26,10 @@ SETUP: Final = "setup"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Experiment:
-    """One new process with these exclusions, in which each of `times` executions is to pass, or
-    each to fail."""
+    """One new process that leaves the code in `excluded` uninstrumented and executes `times` times.
+
+    All executions are expected to pass if `passes` is true, and otherwise to fail.
+    """
 
     excluded: Names
     passes: bool = True
@@ -41,7 +43,7 @@ class Symptom:
     job: Job
     failure: Failure
     data: bytes | None
-    """The input; None if the failure is that the job cannot be loaded."""
+    """The failing input, or None if the job failed to load."""
     genuine: str | None = None
     """The fingerprint of another failure that the input has without instrumentation."""
 
@@ -52,10 +54,10 @@ class Symptom:
 
 
 class Diagnosis:
-    """The experiments for one symptom; `job` has the exclusions that apply by now."""
+    """The experiments for one symptom. `job` has the exclusions that currently apply."""
 
     def __init__(self, symptom: Symptom, job: Job, folder: pathlib.Path, *, steady: bool) -> None:
-        """Begin the first experiment. With `steady`, only hangs are judged by a clock."""
+        """Start the first experiment. With `steady`, only hang detection depends on a clock."""
         self._symptom = symptom
         self._job = job
         self._data = symptom.data
@@ -67,12 +69,12 @@ class Diagnosis:
         self._experiment = next(self._steps)
         self._done = 0
         self.is_cause = False
-        """Whether instrumentation is the cause, as far as is known by now."""
+        """Whether the experiments so far show that instrumentation is the cause."""
         self._begin()
 
     @property
     def names(self) -> Names:
-        """The further exclusions that make the failure disappear; none if the job has them."""
+        """The additional exclusions that remove the failure; empty if the job already has them."""
         return self._search.names if self._search is not None else ()
 
     @property
@@ -103,7 +105,7 @@ class Diagnosis:
         failure, is_tried = self._symptom.failure, self._symptom.is_tried
         before, current = self._symptom.job.uninstrumented, self._job.uninstrumented
         times = FEW_REPEATS if failure.kind == "hang" or not is_tried else REPEATS
-        # The first experiment is the one that is likeliest to clear the instrumentation.
+        # Start with the experiment that is most likely to rule out instrumentation as the cause.
         fails = Experiment(before, passes=False, times=times)
         if is_tried and not (yield fails):
             return
@@ -125,7 +127,7 @@ class Diagnosis:
                 names = steps.send((yield Experiment((*current, *names))))
         except StopIteration:
             pass
-        # Forks share whatever was decided at the import, so only new processes rule out luck.
+        # Forks share any random state from the import, so only new processes rule out chance.
         self.is_cause = (yield Experiment(current, passes=False)) and (
             yield Experiment((*current, *search.names), times=FEW_REPEATS)
         )
@@ -141,7 +143,7 @@ class Diagnosis:
             self._replayer.submit(self._data)
 
     def _result(self) -> bool | None:
-        """Return whether the experiment went as expected; None while it is running."""
+        """Return whether the experiment went as expected, or None while it is running."""
         replayer, experiment = self._replayer, self._experiment
         assert replayer is not None, "a diagnosis that is over is not polled"
         if self._data is None:

@@ -1,4 +1,4 @@
-"""Trials that also ask whether instrumentation caused a failure, before they call it flaky."""
+"""Reproduces crashes, and checks whether instrumentation caused one before calling it flaky."""
 
 from __future__ import annotations
 
@@ -18,19 +18,20 @@ from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.targets.pytest.stored import stored
 
 MAX_DIAGNOSES: Final = 50
-"""Failures of one check that are diagnosed in a run; further ones are called flaky."""
+"""The number of failures per check that a run diagnoses. Further ones are reported as flaky."""
 Key = tuple[str, str, Names]
-"""The name of a check on a subject, a fingerprint (empty for a refusal), and the exclusions with
-which it was seen."""
+"""The identity of a diagnosed failure: the selection's name, the fingerprint (empty if the job
+failed to load), and the exclusions that applied when it occurred.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """The end of a diagnosis: whether instrumentation is the cause, and the further exclusions."""
+    """The result of a diagnosis: whether instrumentation is the cause, and the code to exclude."""
 
     symptom: Symptom
     fingerprint: str
-    """Empty if the failure was that the job could not be loaded."""
+    """The failure's fingerprint; empty if the job failed to load."""
     is_cause: bool
     names: Names
 
@@ -39,11 +40,14 @@ class Result:
 class _Case:
     symptom: Symptom
     verdicts: list[Verdict] = dataclasses.field(default_factory=list)
-    """The verdicts that stand if instrumentation is not the cause."""
+    """The verdicts to report if instrumentation turns out not to be the cause."""
 
 
 class DiagnosingTrials(Trials):
-    """Holds back verdicts of failures that no clean process showed, and diagnoses one at a time."""
+    """A reproduction queue that also diagnoses failures that did not reproduce, one at a time.
+
+    The verdict on such a failure is held back until its diagnosis is complete.
+    """
 
     def __init__(
         self, folder: pathlib.Path, at_once: int, jobs: Sequence[Running], *, steady: bool = False
@@ -56,18 +60,18 @@ class DiagnosingTrials(Trials):
         self._innocent: set[Key] = set()
         """Failures that are known not to be caused by instrumentation."""
         self._explained: set[Key] = set()
-        """Failures that are known to be."""
+        """Failures that are known to be caused by instrumentation."""
         self._counts = collections.Counter[str]()
         self.results: list[Result] = []
 
     @property
     def pending(self) -> int:
-        """Suspects without a verdict, and refusals without a diagnosis."""
+        """The number of unconfirmed crashes and open diagnoses."""
         return super().pending + len(self._cases)
 
     @property
     def running(self) -> int:
-        """Clean processes at work now."""
+        """The number of clean processes that are running."""
         return super().running + (self._diagnosis is not None)
 
     @property
@@ -76,25 +80,26 @@ class DiagnosingTrials(Trials):
         return [*super().fds, *(self._diagnosis.fds if self._diagnosis else ())]
 
     def has_doubts(self, job: Job) -> bool:
-        """Return whether a failure of the job may yet turn out to be the instrumentation's."""
+        """Return whether a failure of the job may still be attributed to instrumentation."""
         suspects = (*self._waiting, *(trial.suspect for trial in self._running))
         names = {suspect.job.selected.name for suspect in suspects if not suspect.regression}
         return job.selected.name in names | {name for name, _, _ in self._cases}
 
     def add_refusal(self, job: Job, message: str) -> bool:
-        """Diagnose a job that could not be loaded; return False if that is of no use."""
+        """Diagnose a job that failed to load. Return False if a diagnosis would not help."""
         return self._open("", Symptom(job, Failure(LOAD, "", message), None)) is not None
 
     def add_idle_test(self, job: Job, test: str, reason: str) -> None:
-        """Diagnose a test that could not be set up; one test stands for all with this reason."""
+        """Diagnose a test whose setup failed. One test represents all that have the same reason."""
         self._open(reason, Symptom(job, Failure(SETUP, "", reason), stored(test, b"")))
 
     def poll(self) -> list[Verdict]:
-        """Return the verdicts that are final, and start what can be started. Never block."""
+        """Return the final verdicts and start waiting work, without blocking."""
         verdicts = [verdict for verdict in super().poll() if not self._holds(verdict)]
         if self._diagnosis is not None and self._diagnosis.poll():
             verdicts += self._close()
-        # The next diagnosis needs the exclusions that the supervisor makes of the last result.
+        # The next diagnosis must wait until the supervisor has applied the last result's
+        # exclusions.
         if self._diagnosis is None and self._cases and not self.results:
             symptom = next(iter(self._cases.values())).symptom
             job = next(one.job for one in self._jobs if one.job.name == symptom.job.name)
@@ -103,14 +108,18 @@ class DiagnosingTrials(Trials):
         return verdicts
 
     def abandon(self) -> list[Verdict]:
-        """End all trials and diagnoses at once. A cause that is established by now counts."""
+        """Abort all reproduction attempts and diagnoses.
+
+        A cause already found is still recorded.
+        """
         verdicts: list[Verdict] = []
         while self._cases:
             verdicts += self._close()
         return verdicts + super().abandon()
 
     def _holds(self, verdict: Verdict) -> bool:
-        """Open a case if the verdict calls for one, and return whether it has to wait for that."""
+        """Open a diagnosis if the verdict needs one, and return whether to hold the verdict
+        back."""
         suspect = verdict.suspect
         key = _key(suspect.job, suspect.fingerprint)
         symptom = Symptom(suspect.job, suspect.failure, suspect.data)
@@ -128,7 +137,7 @@ class DiagnosingTrials(Trials):
         return case is not None or key in self._explained
 
     def _open(self, fingerprint: str, symptom: Symptom) -> _Case | None:
-        """Return the case of a symptom, which may be new; None if there is to be none."""
+        """Return the existing or new case for a symptom, or None if it will not be diagnosed."""
         key, selected = _key(symptom.job, fingerprint), symptom.job.selected
         if key not in self._cases:
             engine = symptom.job.engine
@@ -144,7 +153,7 @@ class DiagnosingTrials(Trials):
         return self._cases[key]
 
     def _close(self) -> list[Verdict]:
-        """End the first case, and return its verdicts if they stand."""
+        """Close the first case, and return its verdicts unless instrumentation was the cause."""
         key = next(iter(self._cases))
         case, diagnosis, self._diagnosis = self._cases.pop(key), self._diagnosis, None
         if diagnosis is not None:
@@ -163,9 +172,10 @@ def _key(job: Job, fingerprint: str) -> Key:
 
 
 def _may_hide(seen: Failure, genuine: Failure) -> bool:
-    """Return whether a worker's failure may have come before the one that a clean process shows.
+    """Return whether a worker's failure may have masked the one that a clean process shows.
 
-    Where a limit is reached, the two differ all the time and for other reasons.
+    Failures at a time, memory or recursion limit are ignored, because they often differ between the
+    two processes for other reasons.
     """
     is_limit = seen.kind in ("hang", "memory") or seen.type == "RecursionError"
     is_other = (seen.type, seen.about) != (genuine.type, genuine.about)

@@ -1,8 +1,9 @@
-"""How likely is it that more fuzzing finds something new? Good–Turing, on sampled executions.
+"""Estimates the probability that more fuzzing finds new coverage, from sampled executions.
 
-Source: I. J. Good, "The population frequencies of species" (1953); for fuzzing, M. Böhme, "STADS:
-Software testing as species discovery" (2018): the chance that the next execution shows a new
-feature is about (features seen exactly once) / (executions).
+The method is the Good–Turing estimator: I. J. Good, "The population frequencies of species" (1953),
+applied to fuzzing in M. Böhme, "STADS: Software testing as species discovery" (2018). The
+probability that the next execution shows a new feature is about (features seen exactly once) /
+(executions).
 """
 
 from __future__ import annotations
@@ -11,11 +12,11 @@ import math
 
 
 def chance_of_new(singletons: int, sampled: int, more: float) -> float | None:
-    """Chance, 0 to 1, that `more` further sampled executions show at least one new feature.
+    """Return the probability that `more` further sampled executions show a new feature.
 
-    Extrapolates with the number of singletons held constant, so the expected number of new
-    features is `singletons * ln(1 + more / sampled)`: equal to Good–Turing's for the next few
-    executions, and finite for many. None when nothing was sampled.
+    The number of singletons is held constant, so the expected number of new features is `singletons
+    * ln(1 + more / sampled)`. This equals the Good–Turing estimate for the next few executions and
+    stays finite for many. Return None if nothing was sampled.
     """
     if sampled <= 0:
         return None
@@ -23,7 +24,7 @@ def chance_of_new(singletons: int, sampled: int, more: float) -> float | None:
 
 
 def chance_next_hour(singletons: int, sampled: int, active_s: float) -> float | None:
-    """Chance that one more hour, sampled at the pace of these `active_s` seconds, shows more."""
+    """Return the probability that one more hour at the same sampling rate finds a new feature."""
     if active_s <= 0:
         return None
     return chance_of_new(singletons, sampled, sampled / active_s * 3600.0)

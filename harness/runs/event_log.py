@@ -1,4 +1,4 @@
-"""A run's events on disk, one JSON line each, written as they are said."""
+"""The event log of a run: one line of JSON for each event, written as the event occurs."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ NAME = "events.jsonl"
 
 
 class Journal:
-    """Appends events to `<run folder>/events.jsonl`; every line is on disk when `hear` returns."""
+    """The writer of `<run folder>/events.jsonl`. Each line is in the file when `hear` returns."""
 
     def __init__(self, folder: pathlib.Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         self.path = folder / NAME
         self._file = self.path.open("ab", buffering=0)
         self.error: OSError | None = None
-        """Why it ends early. It is raised at the end, so that people still get their summary."""
+        """The write error that ended the log. It is raised on exit, after the summary."""
 
     def hear(self, said: Said) -> None:
         """Write one event."""
@@ -41,6 +41,7 @@ class Journal:
         trace: TracebackType | None,
     ) -> None:
         self._file.close()
-        scrub_folder(self.path.parent, but=self.path)  # the run is over: nothing reads these again
+        # The run is over, so nothing reads these again.
+        scrub_folder(self.path.parent, but=self.path)
         if self.error is not None and error is None:
             raise self.error

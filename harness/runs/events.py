@@ -1,8 +1,8 @@
-"""Facts said during a run: plain values in one envelope, big things are files.
+"""The events of a run. They hold only plain values; large data is stored in files.
 
-The supervisor yields `Said` values; console, journal and anything else that listens are sinks.
-An event is told by its class, not by comparing: it is a named tuple, which is quickly defined.
-The first event of a run is `RunStarted`, the last `RunFinished`, each exactly once.
+The supervisor yields each event in a `Said` envelope to sinks such as the console and the event
+log. Events are named tuples, which are fast to define, so distinguish them by class and not by
+equality. A run starts with exactly one `RunStarted` and ends with exactly one `RunFinished`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fuzzfarm.harness.runs.masked_events import without_secrets
 
 
 class RunStarted(NamedTuple):
-    """The run begins: what was asked for, and how to ask for it again."""
+    """The start of a run, with its settings and the command that repeats it."""
 
     selections: tuple[str, ...]
     jobs: tuple[str, ...]
@@ -24,12 +24,15 @@ class RunStarted(NamedTuple):
     parallel: int
     command: str
     executions: int | None = None
-    """Number of executions after which each job is over; None: the budget ends it."""
+    """The number of executions after which each job stops, or None if only time limits it."""
 
 
 class Compared(NamedTuple):
-    """What a gate took for the change: `base` is the commit, in words, that files were compared
-    with. `unknown` says why that tells too little, so that all targets run; empty: it does not."""
+    """The change that a gate tests.
+
+    `base` describes the commit that the files were compared with. If the changed files could not be
+    determined, `unknown` gives the reason and all targets run.
+    """
 
     base: str
     files: tuple[str, ...]
@@ -37,7 +40,7 @@ class Compared(NamedTuple):
 
 
 class TargetChosen(NamedTuple):
-    """Whether a gate runs a target, or only has its regressions replayed, and why."""
+    """A gate's decision to fuzz a target or only to replay its regression inputs, and why."""
 
     target: str
     runs: bool
@@ -45,23 +48,23 @@ class TargetChosen(NamedTuple):
 
 
 class JobStarted(NamedTuple):
-    """A worker process of the job was started (again, when `restarts` > 0)."""
+    """The start of a worker process for the job. It is a restart if `restarts` is above 0."""
 
     pid: int
     restarts: int
     subject_version: str | None
     reference: bool = False
-    """The subject is one of the farm's own, in which no bug is expected."""
+    """Whether the subject is a built-in reference implementation, where no bug is expected."""
 
 
 class JobReady(NamedTuple):
-    """The first execution of a job begins, so many wall seconds after its worker was asked for."""
+    """The first execution of a job, `start_s` wall-clock seconds after its worker was requested."""
 
     start_s: float
 
 
 class Progress(NamedTuple):
-    """Where a job stands; all counts are totals of the job, over its restarts."""
+    """The progress of a job. All counts are totals over the restarts of its worker."""
 
     executions: int
     executions_per_s: float
@@ -76,18 +79,18 @@ class Progress(NamedTuple):
 
 
 class InputKept(NamedTuple):
-    """An input that reached something new was added to the corpus."""
+    """An input with new coverage that was added to the corpus."""
 
     sha256: str
     size_bytes: int
 
 
 class CrashFound(NamedTuple):
-    """A crash seen for the first time in this run, after its trial in a clean process.
+    """The first occurrence of a crash in this run, reported after an attempt to reproduce it.
 
-    `state` is `confirmed` (it failed again), `flaky` (not each time that it was tried: state leaks
-    between inputs, or luck) or `unconfirmed` (the run ended before the trial did). `accepted` says
-    why persons tolerate it, and is empty when they do not.
+    `state` is `confirmed` if it failed again in a clean process, `flaky` if it did not fail in
+    every attempt (because state leaks between inputs, or by chance), or `unconfirmed` if the run
+    ended first. `accepted` is the reason for which the crash was accepted in triage, or empty.
     """
 
     crash: str
@@ -100,22 +103,23 @@ class CrashFound(NamedTuple):
     replay: str
     accepted: str = ""
     regressed: bool = False
-    """Whether it was fixed, in newer code than that it was found in, and fails again now."""
+    """Whether the crash had been fixed in a later version of the code and now fails again."""
 
     @property
     def failed_again(self) -> bool:
-        """Whether a clean process failed, too: it counts."""
+        """Whether the crash counts: it reproduced at least once, or it is still unconfirmed."""
         return self.state == "unconfirmed" or not self.reproduced.startswith("0/")
 
 
 class CrashTold(NamedTuple):
-    """A crash of this run at its end, for a person: with its smallest input by then.
+    """The description of a crash at the end of the run, with the smallest input found.
 
-    `place` is `file:line` of the subject's code that failed, `code` that line. `whose` is the
-    package that the code belongs to; empty where it is the target's own. `input` are lines: a
-    literal of the bytes, or what a test case does. `behind` are inputs that have to run before it.
-    `test` names the Hypothesis test that failed. `causes` are the errors in its exception groups.
-    `notes` show what the check sent, and `details` are the whole message of a violation.
+    `place` is the `file:line` in the subject that failed, and `code` is the text of that line.
+    `whose` is the package that contains the code, or empty for the target's own code. `input` has
+    the input as a literal, or the steps of a test case. `behind` has the inputs that must run
+    before it. `test` names the Hypothesis test that failed. `causes` are the errors in its
+    exception groups. `notes` show what the check sent, and `details` are the whole message of a
+    violation.
     """
 
     crash: str
@@ -135,7 +139,7 @@ class CrashTold(NamedTuple):
 
 
 class WorkerDied(NamedTuple):
-    """A worker process ended by itself; `cause` is a signal's name or an exit code in words."""
+    """The unexpected end of a worker process. `cause` names the signal or the exit code."""
 
     pid: int
     cause: str
@@ -143,15 +147,15 @@ class WorkerDied(NamedTuple):
 
 
 class Noticed(NamedTuple):
-    """A notice for a person, of what stopped nothing."""
+    """A message for the user about something that did not stop the run."""
 
     message: str
 
 
 class AttemptBlocked(NamedTuple):
-    """An attempt of the code under test that the sandbox blocked, and the setting that allows it.
+    """An operation of the code under test that the sandbox blocked, and the setting to allow it.
 
-    `input` is the input as a literal, which may be shortened; None if no input was running.
+    `input` is the input as a literal, which may be shortened, or None if no input was running.
     """
 
     action: str
@@ -163,8 +167,10 @@ class AttemptBlocked(NamedTuple):
 
 
 class LeftOut(NamedTuple):
-    """Names of tests that are not run, or of packages, modules or functions that are not
-    instrumented. `kind` is `test`, `package`, `module` or `function`."""
+    """Tests that are not run, or code that is not instrumented.
+
+    `kind` is `test`, `package`, `module` or `function`.
+    """
 
     kind: str
     names: tuple[str, ...]
@@ -172,7 +178,7 @@ class LeftOut(NamedTuple):
 
 
 class JobRefused(NamedTuple):
-    """The job cannot run: a package is missing, a check raises at import. In the user's words."""
+    """A job that cannot run, for example because a package is missing or an import fails."""
 
     message: str
     exit_code: int
@@ -196,9 +202,11 @@ class JobNotTested(NamedTuple):
 
 
 class SuiteTestFinished(NamedTuple):
-    """The last word on one test of a suite; `failures` are fingerprints. `note` says why it had no
-    (further) turns, and is empty when it had. `idle`: it was set up and ran no test case, though
-    nothing in the suite says that it should not."""
+    """The final result of one test of a suite.
+
+    `failures` are fingerprints. `note` explains why the test got no (further) time, or is empty.
+    `idle` means that the test was set up but ran no test case, although the suite does not skip it.
+    """
 
     test: str
     executions: int
@@ -210,7 +218,7 @@ class SuiteTestFinished(NamedTuple):
 
 
 class JobFinished(NamedTuple):
-    """The job's last word. `chance_next_hour` is None when nothing could be estimated."""
+    """The final statistics of a job. `chance_next_hour` is None if there is no estimate."""
 
     executions: int
     edges: int
@@ -224,17 +232,25 @@ class JobFinished(NamedTuple):
     features_seen_once: int
     sampled_executions: int
     silent_exemptions: tuple[str, ...] = ()
-    """Declared exceptions of the target that excused nothing: they may not be needed any more."""
+    """The target's known deviations that never applied in this run, and so may be obsolete."""
     note: str = ""
-    """Warning for a person, such as the rules of a machine that never ran; empty: none."""
+    """A warning for the user, for example about state machine rules that never ran, or ""."""
     blocked_executions: int = 0
-    """Executions that ended at an attempt that the sandbox blocked, to within one percent."""
+    """The number of executions that the sandbox ended, accurate to within one percent."""
 
 
 class RunFinished(NamedTuple):
-    """The run is over: `reason` is `budget`, `executions` (each job did those that were asked for),
-    `interrupted`, `late` (a gate was stopped before it could tell), `nothing-left`, `full` (the
-    disk), `surroundings` (rights, limits, a home that was removed) or `broke: …`."""
+    """The end of a run. `reason` is one of:
+
+    - `budget`: the time budget was used up.
+    - `executions`: each job completed the requested number of executions.
+    - `interrupted`: a signal or the caller stopped the run.
+    - `late`: a gate reached its time limit before it had a result.
+    - `nothing-left`: no job could run any further.
+    - `full`: the disk is full.
+    - `surroundings`: a system error, such as missing permissions or a removed state directory.
+    - `broke: …`: a bug in fuzzfarm.
+    """
 
     reason: str
     exit_code: int
@@ -243,9 +259,9 @@ class RunFinished(NamedTuple):
     flaky_crashes: tuple[str, ...]
     wall_s: float
     regressed_crashes: tuple[str, ...] = ()
-    """Those of the known crashes that are back."""
+    """The known crashes that had been fixed and occurred again."""
     fixed_crashes: tuple[str, ...] = ()
-    """Crashes of the home whose inputs do not fail any more in the code that ran."""
+    """The stored crashes whose inputs pass on the code that this run tested."""
 
 
 Event = (
@@ -273,7 +289,7 @@ KINDS: dict[str, type[Event]] = {kind.__name__: kind for kind in typing.get_args
 
 
 class Said(NamedTuple):
-    """The envelope: which run said it, when (Unix seconds), and of which job."""
+    """An event with its envelope: the run's name, the Unix time and the job, if any."""
 
     run: str
     time_s: float
@@ -294,7 +310,7 @@ def to_json(said: Said) -> str:
 
 
 def from_json(line: str) -> Said:
-    """The inverse of `to_json`; ValueError when the line is not an event of this version."""
+    """Parse a line from `to_json`. Raise ValueError if it is not an event of this version."""
     record: dict[str, Any] = json.loads(without_secrets(line))
     try:
         kind = KINDS[record.pop("event")]

@@ -40,7 +40,7 @@ def execute(plan: Plan, sinks: Sequence[Callable[[], Sink]], opening: Sequence[E
 
         temporary_folders.sweep()  # at the end, so that it does not delay the start
         code_cache.prune()
-    except KeyboardInterrupt:  # the user insisted, and does not wait for a summary
+    except KeyboardInterrupt:  # repeated signals abort the run without a summary
         return signals.INTERRUPTED
     return code
 

@@ -1,4 +1,4 @@
-"""From suspects to crashes: tries each once, stores what is confirmed, says each crash once."""
+"""Turns worker failures into crashes: has them reproduced, stores them and reports each once."""
 
 from __future__ import annotations
 
@@ -29,19 +29,19 @@ from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
 
 IMPROVEMENTS = 3
-"""Number of slightly smaller inputs of a crash that are tried in one run."""
+"""The number of slightly smaller inputs of a crash that are replayed in one run."""
 OTHERS = 20
-"""How many more inputs are tried while clean processes show another fingerprint."""
+"""The number of further inputs that are replayed while replays show a different fingerprint."""
 
 TRIED_OUT = "-"
-"""Stands for the crash ID of a suspect that belongs to no crash."""
+"""The placeholder crash ID of a replayed input that belongs to no crash."""
 UNSEEN = Failure("regression", "")
-"""Stands for the failure of an input that was not seen failing yet."""
+"""The placeholder failure of an input that has not been seen to fail yet."""
 
 
 @dataclasses.dataclass(slots=True)
 class _Known:
-    """What this run knows of one fingerprint of one job."""
+    """The state of one fingerprint of one job in this run."""
 
     smallest_bytes: int
     crash: str | None = None
@@ -49,8 +49,11 @@ class _Known:
     improvements: int = 0
     unrecorded: int = 0
     differs: bool = False
-    """Clean processes only ever showed another fingerprint: it may hide a second bug, as native
-    deaths of C code do that has no frames of its own."""
+    """Whether clean processes showed a different fingerprint than the worker.
+
+    The worker's fingerprint may then cover a second bug, as with crashes in C code that has no
+    stack frames.
+    """
     others: int = 0
 
 
@@ -67,13 +70,13 @@ class Findings:
         self._jobs: dict[str, Job] = {}
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
-        """Crash id → what was said of it."""
+        """The event that was reported for each crash, by crash ID."""
         self.fixed: list[str] = []
-        """Ids of stored crashes that do not happen any more."""
+        """The IDs of stored crashes that do not reproduce on the current code."""
         self.error: OSError | None = None
-        """Why a crash could not be stored."""
+        """The error that prevented a crash from being stored."""
         self._notices: dict[str, bool] = {}
-        """What a person has to know of the store → whether it was said."""
+        """Messages about the crash store, each with whether it has been reported."""
 
     def suspect(
         self,
@@ -83,9 +86,9 @@ class Findings:
         data: bytes,
         recent: pathlib.Path | None = None,
     ) -> None:
-        """Take a sighting that a worker reported or died of; it will be tried.
+        """Queue a failure for reproduction, unless it repeats one that is already known.
 
-        `recent` may hold what the worker ran before it.
+        `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
         known = self._known.get(key)
@@ -105,9 +108,9 @@ class Findings:
         )
 
     def try_out(self, job: Job, data: bytes) -> None:
-        """Have an input tried that nobody saw failing. It counts only if it fails then.
+        """Queue an input that has not failed yet for replay. It is a crash only if it fails then.
 
-        It is dropped if a leak of the job is confirmed while it waits.
+        The input is dropped if a leak of the job is confirmed while it waits.
         """
         suspect = Suspect(
             job, "", UNSEEN, data, TRIED_OUT, is_needed=lambda: not self.has_leak(job)
@@ -119,7 +122,7 @@ class Findings:
         return any(self.found[crash].kind == "leak" for crash in self._crashes_of(job))
 
     def unconfirmed(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
-        """Return the highest count among fingerprints that passed their trials, and its title."""
+        """Return the count and title of the job's most frequent failure that never reproduced."""
         flaky = [
             (count, self.found[known.crash].title)
             for mark, count in counts.items()
@@ -130,23 +133,28 @@ class Findings:
         return max(flaky, default=(0, ""))
 
     def allow(self, job: Job, fingerprint: str, size_bytes: int) -> None:
-        """Have `suspect` take an input of this size, unless a smaller one failed again: all
-        verdicts are in."""
+        """Make `suspect` accept an input of this size, unless a smaller one already reproduced.
+
+        Call this only when no verdicts are pending.
+        """
         known = self._known.get((job.selected.name, fingerprint))
         if known is not None and not known.settled:
             known.smallest_bytes = size_bytes + 1
 
     def forget(self, job: Job, fingerprint: str) -> None:
-        """Drop a failure that instrumentation caused, so that the next such sighting is new."""
+        """Drop a failure that instrumentation caused, so that its next occurrence counts as new."""
         name = job.selected.name
         known = self._known.pop((name, fingerprint), None)
         if known is not None and known.crash is not None:  # the input had a genuine failure, too
             self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
 
     def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
-        """Have inputs tried that failed once, though nobody saw them failing in this run: those
-        that were kept for ever, and those of the home that were never tried on this code; the
-        latter not of jobs that rest, by name. Returns a notice of folders that cannot be read."""
+        """Queue the inputs of earlier crashes for replay.
+
+        These are the regression inputs, and the stored crashes that have not been replayed on the
+        current code. Jobs named in `resting` replay only their regression inputs. Return a notice
+        if any crash folders cannot be read.
+        """
         names = {rechecks.name_of(job) for job in jobs}
         stored = list(crashes.crashes(self._home, names))
         known = [one for one in stored if isinstance(one, Crash)]
@@ -164,14 +172,14 @@ class Findings:
         return [Noticed(f"{first}; it stays as it is{more}") for first in damaged[:1]]
 
     def count(self, job: Job, counts: dict[str, int]) -> None:
-        """Count further sightings of fingerprints that were reported before."""
+        """Count further occurrences of fingerprints that were already reported."""
         for fingerprint, number in counts.items():
             known = self._known.get((job.selected.name, fingerprint))
             if known is not None:
                 known.unrecorded += number
 
     def crashes_of(self, job: Job) -> int:
-        """Distinct crashes that this job showed so far."""
+        """Return the number of distinct crashes that the job has found so far."""
         return len(self._crashes_of(job))
 
     def _crashes_of(self, job: Job) -> set[str]:
@@ -179,14 +187,17 @@ class Findings:
         return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
 
     def only_of(self, jobs: Collection[str]) -> set[str]:
-        """Return the crashes that only the jobs with these names showed."""
+        """Return the crashes that only the jobs with these names found."""
         mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
         others = {known.crash for (of, _), known in self._known.items() if of not in jobs}
         return {crash for crash in mine - others if crash}
 
     def judge(self, verdicts: list[Verdict]) -> Iterator[tuple[Job, CrashFound | Noticed]]:
-        """Store what the verdicts say; yields each crash the first time it is seen in this run,
-        and each tolerated crash that does not happen any more."""
+        """Store the results of reproduction attempts, and yield the events for them.
+
+        Each crash is yielded the first time that it occurs in this run. A notice is yielded for
+        each accepted or stored crash that has stopped reproducing.
+        """
         for verdict in verdicts:
             suspect = verdict.suspect
             if suspect.regression and not verdict.failed:
@@ -205,13 +216,13 @@ class Findings:
                 yield suspect.job, Noticed(text)
 
     def told(self) -> Iterator[tuple[Job, CrashTold]]:
-        """Each crash of this run as it is stored now, with its smallest input."""
+        """Yield a description of each crash of this run, with its smallest stored input."""
         for crash, job in self._jobs.items():
-            with contextlib.suppress(FarmError):  # somebody removed it, or it was merged meanwhile
+            with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
                 yield job, told(crashes.load(self._home, crash), job, self._suffix)
 
     def flush(self) -> None:
-        """Store the counts of this run that are not stored yet."""
+        """Store the occurrence counts of this run that have not been stored yet."""
         for known in self._known.values():
             if known.crash is not None and known.unrecorded > 0:
                 sighting = self._sightings[known.crash]
@@ -220,7 +231,10 @@ class Findings:
                 known.unrecorded = 0
 
     def _record(self, sighting: Sighting, decided: Rulings) -> tuple[Crash, bool]:
-        """The crash as it is known now, and whether it is new; also where it cannot be stored."""
+        """Store an occurrence, and return the updated crash and whether it is new.
+
+        The crash is returned even if it cannot be stored.
+        """
         try:
             return crashes.record(self._home, sighting, decided, self._notice)
         except OSError as error:
@@ -239,7 +253,7 @@ class Findings:
         if not verdict.failed and suspect.failure.type in EXTERNAL:
             return None
         if known.settled and not verdict.failed:
-            return None  # a smaller input of a known crash that did not fail again
+            return None  # a smaller input of a known crash, which did not reproduce
         job = suspect.job
         sighting = dataclasses.replace(
             replay_cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
@@ -275,7 +289,7 @@ class Findings:
         return said
 
     def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
-        """Note that a stored crash did not happen on this code; say so when that makes it fixed."""
+        """Record that a stored crash passed on this code, and yield a notice if it is now fixed."""
         crash = rechecks.passed(self._home, suspect.job, suspect.regression, tries)
         if crash.state == "fixed":
             self.fixed.append(crash.id)

@@ -1,6 +1,6 @@
 """The health check: decides whether a job really tested its subject, and if not, why.
 
-A run with a job that did not is never reported as clean.
+A run is never reported as clean if one of its jobs fails this check.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from fuzzfarm.harness.runs.events import JobNotTested
 from fuzzfarm.harness.sandbox.attempts import TABLE
 
 MIN_FAILURES: Final = 3
-"""Unconfirmed failures below which they are bad luck, however few executions there were."""
+"""The minimum number of irreproducible failures for a job to fail the health check."""
 NEARLY_ALL: Final = 0.9
-"""Share of the executions that stands for all: the last ones of a run may not be counted."""
+"""The share of executions that counts as all, because the last ones may not have been counted."""
 UNREACHED: Final = "unreached"
 
 
@@ -27,11 +27,11 @@ class Facts:
     refusal: str = ""
     """The reason for which the job ended early; empty if it did not."""
     is_blind: bool = False
-    """Whether it should have seen coverage, and saw none."""
+    """Whether the job was expected to record coverage but recorded none."""
     instrument: tuple[str, ...] = ()
     failures: int = 0
     unconfirmed: tuple[int, str] = (0, "")
-    """Count and title of its most frequent failure that no clean process showed."""
+    """The count and title of the job's most frequent failure that never reproduced."""
     untested: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """Executions that gave no verdict, by reason."""
     blocked: int = 0
@@ -39,11 +39,11 @@ class Facts:
     """Tests that were set up and ran no test case."""
     waited_s: float = 0.0
     has_work: bool = True
-    """Whether something was left to run when it ended."""
+    """Whether the job still had work left when the run ended."""
 
 
 def check(facts: Facts) -> JobNotTested | None:
-    """Return why a job did not test its subject; None if it did."""
+    """Return why a job did not test its subject, or None if it did."""
     return next((problem for rule in _RULES for problem in rule(facts)), None)
 
 

@@ -1,7 +1,7 @@
-"""Where workers leave inputs that they found, until the supervisor takes them into the corpus.
+"""The folders where workers write new inputs until the supervisor moves them to the corpus.
 
-Each worker has a folder of its own, which libFuzzer lists every second: it stays small however
-large the corpus is. What a killed run left is found by the next one.
+Each worker has its own folder, which libFuzzer lists every second. That folder stays small no
+matter how large the corpus is. The next run picks up the inputs that a killed run left.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fuzzfarm.harness import locks
 
 
 class Inbox:
-    """The folders of one run's workers below `folder`, where each run of the home has its own."""
+    """The worker folders of one run. Each run has its own subfolder of `folder`."""
 
     def __init__(self, folder: pathlib.Path, run: str) -> None:
         self._folder = folder
@@ -27,7 +27,10 @@ class Inbox:
         self._subject_of: dict[pathlib.Path, str] = {}
 
     def open(self) -> None:
-        """Make the run's folder, and hold it: the kernel lets go when this process ends."""
+        """Create the run's folder and lock it.
+
+        The kernel releases the lock when this process ends.
+        """
         if self._lock >= 0:
             return
         # Until it is locked, the folder looks like that of a killed run. If another run sweeps it
@@ -44,20 +47,20 @@ class Inbox:
                 os.close(lock)
 
     def box(self, worker: str, subject: str) -> pathlib.Path:
-        """The folder of a worker of this subject."""
+        """Create and return the folder for one worker of this subject."""
         path = self._own / worker
         path.mkdir(parents=True, exist_ok=True)
         self._subject_of[path] = subject
         return path
 
     def found(self) -> Iterator[tuple[pathlib.Path, str]]:
-        """Files of this run's workers, each with the subject whose worker put it there."""
+        """Yield the files of this run's workers, each with the subject of its worker."""
         for box, subject in self._subject_of.items():
             for path in _files(box):
                 yield path, subject
 
     def left(self) -> Generator[pathlib.Path, None, None]:
-        """Yield the files of runs that were killed; their folders go once they are empty."""
+        """Yield the files that killed runs left, and remove their folders once they are empty."""
         for run in _folders(self._folder):
             if run != self._own:
                 yield from _left_by(run)
@@ -71,14 +74,14 @@ class Inbox:
 
 
 def _left_by(run: pathlib.Path) -> Iterator[pathlib.Path]:
-    """Files of another run, unless it holds its folder."""
+    """Yield the files of another run, unless that run still holds the lock on its folder."""
     fd = -1
     try:
         fd = os.open(run, os.O_RDONLY)
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except (BlockingIOError, FileNotFoundError):  # that run goes on, or has just ended
+    except (BlockingIOError, FileNotFoundError):  # that run is active or has just ended
         pass
-    except OSError:  # a file system without locks: it may go on, and needs its folders
+    except OSError:  # without locks, the run may still be active, so keep its folders
         yield from _files_of(run)
     else:
         if locks.is_at(fd, run):
@@ -90,7 +93,7 @@ def _left_by(run: pathlib.Path) -> Iterator[pathlib.Path]:
 
 
 def _clear(run: pathlib.Path) -> None:
-    """Remove a run's folders; a file that nobody could take in stays."""
+    """Remove a run's folders, but keep any file that could not be moved to the corpus."""
     for box in _folders(run):
         for path in box.iterdir():
             if _is_copy(path.name):
@@ -113,12 +116,15 @@ def _folders(folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 def _files(box: pathlib.Path) -> list[pathlib.Path]:
-    """What a worker found; nothing once its run has removed the folder."""
+    """Return the inputs that a worker found, or an empty list if its folder has been removed."""
     with contextlib.suppress(FileNotFoundError), os.scandir(box) as entries:
         return [box / entry.name for entry in entries if not _is_copy(entry.name)]
     return []
 
 
 def _is_copy(name: str) -> bool:
-    """Whether a worker put the file there for libFuzzer: it is named as in the corpus."""
+    """Return whether a file is a copy of a corpus input that the worker made for libFuzzer.
+
+    Such copies have the same SHA-256 name as in the corpus.
+    """
     return len(name) == 64

@@ -1,4 +1,4 @@
-"""Acts on diagnoses: reports code that instrumentation breaks, and restarts its jobs without."""
+"""Reports code that instrumentation breaks, and restarts the jobs with that code uninstrumented."""
 
 from __future__ import annotations
 
@@ -19,12 +19,14 @@ from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import USEFUL_S, Places
 
 MAX_FOR_LIMITS: Final = 4
-"""Functions or modules of one check that may be excluded because of a limit. A slow subject has
-ever more inputs near its limits, and would lose all of its coverage to them."""
+"""The number of functions or modules per check that may be excluded for reaching a limit.
+
+A slow subject keeps producing inputs near its limits, and would otherwise lose all of its coverage.
+"""
 
 
 class Remedies:
-    """The consequences of a run's diagnoses."""
+    """The actions that a run takes in response to its diagnoses."""
 
     def __init__(
         self, places: Places, trials: DiagnosingTrials, findings: Findings, omissions: Omissions
@@ -34,16 +36,19 @@ class Remedies:
         self._findings = findings
         self._omissions = omissions
         self._refused: list[Running] = []
-        """Jobs whose refusal is not announced yet."""
+        """The jobs that failed to load and have not been reported yet."""
         self._measured: dict[Running, dict[str, str]] = {}
-        """Verdicts on stored inputs that wait for the doubts about their job to be settled."""
+        """Verdicts on corpus inputs that are held back until their job's diagnoses are complete."""
         self._for_limits = collections.Counter[str]()
         self._noticed: set[str] = set()
         self._unremedied: dict[tuple[str, str], str] = {}
-        """Check and fingerprint → description, of failures that no worker was spared."""
+        """Descriptions of failures caused by instrumentation that was not removed.
+
+        The key is the check and the fingerprint.
+        """
 
     def refuse(self, running: Running) -> Iterator[JobRefused]:
-        """Yield the refusal of a job, unless it has to be diagnosed first."""
+        """Yield the event for a job that cannot run, unless the cause must be diagnosed first."""
         assert running.refused is not None, "only a refused job is announced"
         if running.is_suspicious and self._trials.add_refusal(running.job, running.refused[0]):
             self._refused.append(running)
@@ -80,8 +85,10 @@ class Remedies:
             running.corpus.judge(running.reader, self._measured.pop(running))
 
     def unremedied(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
-        """Return the highest count among failures that instrumentation caused to the end of the
-        run, and a description of that failure."""
+        """Return the count and description of the job's most frequent instrumentation failure.
+
+        Only failures that continued until the end of the run are considered.
+        """
         found = (
             (counts.get(mark, 0), text)
             for (check, mark), text in self._unremedied.items()
@@ -132,7 +139,7 @@ class Remedies:
 
 
 def _limit_of(failure: Failure) -> str:
-    """Return the limit that the failure reached; empty if it is no such failure."""
+    """Return the name of the limit that the failure reached, or "" if it reached none."""
     if failure.type == "RecursionError":
         return "the recursion limit"
     return {"hang": "the time limit", "memory": "the memory limit"}.get(failure.kind, "")

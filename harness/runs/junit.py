@@ -1,4 +1,4 @@
-"""A run as JUnit XML, which CI servers show: a suite for each job, a case for each of its tests."""
+"""Writes a run as JUnit XML, with a test suite for each job and a test case for each test."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.masking import mask
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
-"""Characters that no XML document may hold."""
+"""Characters that are not allowed in an XML document."""
 
 
 class Junit:
-    """Hears a run, and writes the file at its end. A job without tests of its own is one case."""
+    """An event sink that writes the file when the run ends. A job without tests is one case."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self._path = path
@@ -32,7 +32,7 @@ class Junit:
         self._crashes: dict[str, list[CrashFound]] = {}
 
     def hear(self, said: Said) -> None:
-        """Take one event."""
+        """Record one event."""
         job = said.job or ""
         match said.event:
             case CrashFound() as found if found.failed_again and not found.accepted:

@@ -1,4 +1,4 @@
-"""The receivers of a run's events beside its event log, none of which can cut the run short."""
+"""The sinks that receive a run's events in addition to its event log."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ class Sink(Protocol):
     """A receiver of the events of a run."""
 
     def hear(self, said: Said) -> None:
-        """Take one event."""
+        """Handle one event."""
 
 
 class Listeners:
-    """The sinks that the user asked for. When one cannot write, the run ends in order."""
+    """The sinks that the user asked for. If one fails to write, the run shuts down gracefully."""
 
     def __init__(self, sinks: Iterable[Sink], stop: Stop) -> None:
         self._sinks = list(sinks)

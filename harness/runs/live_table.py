@@ -17,14 +17,16 @@ from fuzzfarm.harness.runs.summary import Heard, counted, slowest
 from fuzzfarm.targets.support.output_streams import printable, unguarded
 
 LATEST: Final = 5
-"""Number of crashes that are shown, the newest ones."""
+"""The number of most recent crashes that are shown."""
 COLUMNS: Final = ("executions", "per s", "branches", "inputs", "crashes", "slowest")
-"""Titles of the columns behind the name of a job."""
+"""The titles of the columns after the job's name."""
 
 
 class Screen:
-    """A table that shows what `heard`, `progress` and `state` hold at each moment, the last two by
-    job. `passed` gives words for the time."""
+    """A live table of the current contents of `heard`, `progress` and `state`.
+
+    The last two are keyed by job name. `passed` returns the elapsed or remaining time as text.
+    """
 
     def __init__(
         self,
@@ -44,22 +46,23 @@ class Screen:
             console=terminal,
             refresh_per_second=2,
             transient=True,
-            # Redirected text would go around the guards, and rich would obey its escape sequences.
+            # Redirected text would bypass the output guards, and rich would pass on its escape
+            # sequences.
             redirect_stdout=False,
             redirect_stderr=False,
         )
         self._live.start()
 
     def print(self, text: str) -> None:
-        """Put a line above the table."""
+        """Print a line above the table."""
         self._terminal.print(printable(text))
 
     def close(self) -> None:
-        """Give the terminal back, without the table."""
+        """Remove the table and restore the terminal."""
         self._live.stop()
 
     def _view(self) -> Group:
-        """The whole view: no wider than the terminal, and no higher."""
+        """Return the whole view, limited to the width and height of the terminal."""
         crashes = list(self._heard.found.values())
         latest = crashes[-LATEST:][::-1]
         head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
@@ -70,7 +73,7 @@ class Screen:
         return Group(Text(head), self._table(rows), *lines)
 
     def _table(self, rows: int) -> Table:
-        """Jobs that run, busy ones first; the rest is counted."""
+        """Return a table of up to `rows` jobs, active ones first, and a count of the others."""
         table = Table(box=None, pad_edge=False)
         widths = {name: max(len(name), 6) for name in COLUMNS}
         room = max(self._terminal.width - sum(widths.values()) - 2 * len(widths), 12)
@@ -92,7 +95,7 @@ class Screen:
                 f"{shown.executions_per_s:,.0f}",
                 str(shown.edges),
                 str(shown.corpus),
-                str(max(shown.crashes, self._heard.crashes[job])),  # its worker may say no more
+                str(max(shown.crashes, self._heard.crashes[job])),  # the worker's count may lag
                 slowest(shown.slowest_s),
             )
         if len(jobs) > rows:
@@ -106,8 +109,9 @@ def open_screen(
     progress: Mapping[str, Progress],
     state: Mapping[str, str],
 ) -> Screen | None:
-    """A live view on stderr (see `Screen`); None where the user's environment wants none."""
-    # The view needs escape sequences of its own, so it escapes foreign text itself.
+    """Start a live table on stderr, or return None if stderr is not treated as a terminal."""
+    # The table needs its own escape sequences, so it uses the raw stream and escapes other text
+    # itself.
     terminal = Terminal(
         file=unguarded(sys.stderr), highlight=False, soft_wrap=True, markup=False, emoji=False
     )

@@ -1,4 +1,4 @@
-"""Masks the secrets in the lines of an event log, whatever their events are."""
+"""Masks the secrets in the lines of an event log, for any type of event."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from fuzzfarm.targets.support import masking
 def without_secrets(line: str) -> str:
     """Return a line of JSON with its strings masked. A damaged line is masked as plain text."""
     masker = masking.current()
-    # The first search sees neither an escaped ellipsis nor a fingerprint that ends inside a secret.
+    # `find` misses a secret that is cut off, either by an escaped ellipsis or at the end of a
+    # fingerprint.
     if not masker or not (masker.find(line) or "\\u2026" in line or '"failures"' in line):
         return line
     try:

@@ -1,4 +1,4 @@
-"""The numbers of a run for Prometheus, on loopback."""
+"""Serves the metrics of a run to Prometheus on the loopback interface."""
 
 from __future__ import annotations
 
@@ -20,26 +20,29 @@ _OF_JOBS: Final = {
     "crashes": (GaugeMetricFamily, "crashes", "Distinct crashes in this run."),
     "slowest_s": (GaugeMetricFamily, "slowest_seconds", "CPU time of the slowest execution."),
 }
-"""Field of an event → kind, name and help of its metric."""
+"""The type, name and help text of the metric for each event field."""
 
 
 class Metrics:
-    """A listener to a run that is a collector of Prometheus's client."""
+    """An event sink that is also a collector for the Prometheus client library."""
 
     def __init__(self) -> None:
         self._jobs: dict[str, Progress | JobFinished] = {}
         self._new: set[str] = set()
 
     def hear(self, said: Said) -> None:
-        """Take one event."""
+        """Update the metrics from one event."""
         if isinstance(said.event, Progress | JobFinished):
             self._jobs[said.job or ""] = said.event
         elif isinstance(said.event, CrashFound) and said.event.new and said.event.failed_again:
             self._new.add(said.event.crash)
 
     def collect(self) -> Iterator[Metric]:
-        """The metrics; their label is `check`, as Prometheus has a `job` of its own."""
-        jobs = self._jobs.copy()  # another thread hears
+        """Yield the metrics.
+
+        Their label is `check`, because Prometheus reserves the label `job`.
+        """
+        jobs = self._jobs.copy()  # another thread receives the events
         yield GaugeMetricFamily("fuzzfarm_new_crashes", "Crashes not known before.", len(self._new))
         for field, (kind, name, text) in _OF_JOBS.items():
             family: Any = kind(f"fuzzfarm_{name}", text, labels=["check"])
@@ -48,7 +51,7 @@ class Metrics:
             yield family
 
     def serve(self, port: int) -> None:
-        """Answer at a port of 127.0.0.1 until this process ends. FarmError when it is taken."""
+        """Serve on 127.0.0.1 until this process ends. Raise FarmError if the port is in use."""
         registry = CollectorRegistry()
         registry.register(self)
         try:

@@ -1,4 +1,4 @@
-"""Collects what the jobs of a run left out, and names it once for each reason."""
+"""Collects the tests that a run skipped and the code that it did not instrument, by reason."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.harness.runs.events import LeftOut
 
 SHOWN: Final = 8
-"""Names in one line; the event log has all of them."""
+"""The number of names shown in one line. The event log has all of them."""
 SHOWN_IF_LONG: Final = 3
 MAX_CHARACTERS: Final = 400
 
@@ -20,7 +20,7 @@ class Omissions:
         self._names: dict[tuple[str, str], dict[str, None]] = {}
 
     def add(self, kind: str, names: Iterable[str], reason: str) -> LeftOut | None:
-        """Record names, and return an event with those that are new; None if none is."""
+        """Record names, and return an event with the new ones, or None if none is new."""
         known = self._names.setdefault((kind, reason), {})
         new = tuple(name for name in dict.fromkeys(names) if name not in known)
         known.update(dict.fromkeys(new))

@@ -1,4 +1,4 @@
-"""What a run was asked for, and how it is asked to end."""
+"""The options of a run, and the flag that stops a run early."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import time
 from typing import Final
 
 ENDLESS_S: Final = 86400.0
-"""Budget, in seconds, of a run that ends by itself: behind a number of executions, or a suite."""
+"""The time budget in seconds for a run that ends by itself, after N executions or a suite."""
 
 
 def new_name() -> str:
@@ -19,20 +19,20 @@ def new_name() -> str:
 
 @dataclasses.dataclass(slots=True)
 class Stop:
-    """How a listener ends a run early: set `requested`; the run still ends in order."""
+    """A flag that ends a run early. Once `requested` is set, the run shuts down gracefully."""
 
     requested: bool = False
     error: OSError | None = None
-    """What keeps a listener from going on; it ends the run, too."""
+    """An error that prevents a sink from continuing, which also ends the run."""
 
     def request(self) -> None:
-        """Ask the run to end in order."""
+        """Ask the run to shut down gracefully."""
         self.requested = True
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Options:
-    """What `fuzz run` was asked for, beyond the jobs."""
+    """The settings of a run, other than its jobs."""
 
     run: str
     selections: tuple[str, ...]
@@ -41,17 +41,20 @@ class Options:
     parallel: int
     command: str
     seeds: tuple[pathlib.Path, ...] = ()
-    """Folders of seeds beside those of the targets."""
+    """Folders of seeds in addition to the targets' own seeds."""
     elsewhere: bool = False
-    """The home was named on the command line, so replay commands have to name it too."""
+    """Whether `--home` was given, so that printed replay commands must include it too."""
     scale: float = 1.0
-    """Size of the scenarios of suites, relative to their usual one."""
+    """The size of suite scenarios, relative to their default size."""
     executions: int | None = None
-    """Number of executions after which each job is over; None: the budget ends it."""
+    """The number of executions after which each job stops, or None if only time limits it."""
     steady: bool = False
-    """The run depends on inputs, seed and counts alone, never on a clock: it reads the whole corpus
-    and adds nothing to it, and `executions` are those beyond the stored inputs."""
+    """Whether the run is deterministic: it depends on inputs, seed and counts, never on a clock.
+
+    Such a run reads the whole corpus and adds nothing to it. Its stored inputs do not count toward
+    `executions`.
+    """
     resting: frozenset[str] = frozenset()
-    """Names of jobs that only have the inputs tried that were kept of them."""
+    """The names of jobs that only replay their regression inputs."""
     fail_on: tuple[str, ...] = ("new", "regressed")
-    """Kinds of crashes that the run ends with 1 for: `new`, `regressed`, `known`."""
+    """The kinds of crashes that result in exit code 1: `new`, `regressed` or `known`."""

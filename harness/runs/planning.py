@@ -34,10 +34,10 @@ class Plan(NamedTuple):
 
 @contextlib.contextmanager
 def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> Iterator[Plan]:
-    """Provide the plan of a request. Its sandbox setting applies until the block ends.
+    """Yield the plan for a request. The request's sandbox setting applies until the block ends.
 
     `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
-    left out and for each server that will be written to. Raise FarmError if nothing can run.
+    skipped and for each server that will be written to. Raise FarmError if nothing can run.
     """
     with contextlib.nullcontext() if request.sandbox else confinement.disabled():
         yield _plan(request, command, warn)
@@ -54,7 +54,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
     registry = discover(names=names_in(selections))
-    # Several workers on one check would share a fixed number of executions by chance.
+    # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if request.executions is None else 1
     jobs, missing = make_jobs(selections, registry, home, request.pins, lanes, request.engine)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):

@@ -1,4 +1,4 @@
-"""What ran before an input that fails only behind others: found, and made as little as possible."""
+"""Finds and minimizes the inputs that must run before a state-dependent failure reproduces."""
 
 from __future__ import annotations
 
@@ -10,20 +10,20 @@ from typing import Final
 from fuzzfarm.targets.toolkit import input_sequences
 
 MOST_STORED: Final = 200
-"""Inputs of the corpus that are tried: what reached something new may have left something."""
+"""The number of corpus inputs to try. An input with new coverage may have changed global state."""
 MOST_BYTES: Final = 1 << 20
-"""Bytes of them, all together."""
+"""The maximum total size of those corpus inputs."""
 MOST_TRIES: Final = 100
-"""Replays for making a row shorter."""
+"""The maximum number of replays that are spent on shortening a sequence."""
 SURE: Final = 2
-"""Replays of the shortest row that have to fail as well."""
+"""The number of further replays in which the shortest sequence must also fail."""
 
 
 def inputs(corpus: pathlib.Path, recent: pathlib.Path | None) -> Sequence[bytes]:
-    """The newest inputs of a corpus, and behind them those that a worker wrote to `recent`."""
+    """Return the newest corpus inputs, followed by the inputs that a worker wrote to `recent`."""
     found: list[bytes] = []
     size_bytes = 0
-    with contextlib.suppress(OSError):  # other runs may tidy it just now
+    with contextlib.suppress(OSError):  # other runs may be removing inputs
         files = [(path.stat().st_mtime_ns, path) for path in corpus.iterdir() if path.is_file()]
         for _, path in sorted(files)[-MOST_STORED:][::-1]:
             data = path.read_bytes()
@@ -37,9 +37,10 @@ def inputs(corpus: pathlib.Path, recent: pathlib.Path | None) -> Sequence[bytes]
 
 
 def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, bytes | None]:
-    """The shortest row that makes `data` fail, by asking whether each of those that it yields does.
+    """Search for the shortest sequence of `earlier` inputs after which `data` fails.
 
-    None: it fails alone, or not each time.
+    The generator yields candidate sequences and is sent whether each one failed. It returns the
+    shortest one, or None if `data` fails on its own or does not fail every time.
     """
     kept, tries = list(earlier), 0
     if not kept or not (yield input_sequences.joined([*kept, data])):

@@ -1,5 +1,4 @@
-"""Crashes that a run looks at again because the code that it runs is not what they were tried
-on."""
+"""Selects the stored crashes that a run replays because the code under test has changed."""
 
 from __future__ import annotations
 
@@ -13,18 +12,20 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 
 MOST: Final = 50
-"""Crashes of one job that a run looks at again, those with the smallest inputs."""
+"""The maximum number of crashes per job that a run replays. The smallest inputs come first."""
 
 
 def name_of(job: Job) -> str:
-    """What the job's crashes failed on, without a version: `resp:parse@redis-py`."""
+    """Return the job's selection without a version, such as `resp:parse@redis-py`."""
     selected = job.selected
     return f"{selected.found.name}:{selected.check_name}@{selected.subject_name}"
 
 
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
-    """Crashes of the job's check and subject that were never tried on this code. Hangs are left to
-    `triage verify`: each would take its whole time."""
+    """Return the crashes of the job's check and subject that were never replayed on this code.
+
+    Hangs are left to `triage verify`, because each one would take its whole time limit.
+    """
     name = name_of(job)
     mine = [
         crash
@@ -39,7 +40,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
 
 
 def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
-    """The crash with a trial on the job's code in which nothing failed, stored."""
+    """Record that the crash did not reproduce on the job's code, and return the updated crash."""
     trial = Trial(job.subject_version, time.time(), 0, tries, source=job.source)
     return crashes.add(home, crash, lambda known: tried(known, trial))
 

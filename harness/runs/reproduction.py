@@ -1,4 +1,4 @@
-"""Tries suspects again in clean processes, a few at a time: confirmed, another crash, or flaky."""
+"""Replays failing inputs in clean processes, a few at a time, to confirm their crashes."""
 
 from __future__ import annotations
 
@@ -16,42 +16,45 @@ from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.runs import preceding_inputs
 
 _LEFT_BEHIND = ("exception", "oracle", "death")
-"""Kinds of failures that earlier inputs may be needed for; others are near their limits."""
+"""The kinds of failures that may depend on earlier inputs. The others depend on a limit."""
 TRIES = 3
-"""A suspect that does not fail is tried so often before it is called flaky."""
+"""The number of attempts without a failure after which a crash is reported as flaky."""
 SURE = 5
-"""Failures, of as many tries, that confirm a suspect where luck must not decide."""
+"""The number of attempts that must all fail to confirm a crash in a deterministic run."""
 SURE_HANG = 3
-"""Failures, of as many tries, that confirm a hang there: each takes its whole time limit."""
+"""The lower number of attempts for a hang, each of which takes the whole time limit."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suspect:
-    """A sighting that has not been tried yet."""
+    """An unconfirmed crash: an input that has not been replayed in a clean process yet."""
 
     job: Job
     fingerprint: str
     failure: Failure
     data: bytes
     regression: str = ""
-    """Crash id of a kept input, which nobody saw failing in this run yet."""
+    """The crash ID, if this is the input of an earlier crash that has not failed in this run."""
     stored: bool = False
-    """The crash is in the home: that its input passes is a fact about it."""
+    """Whether the crash is in the state directory, where a passing replay is recorded too."""
     earlier: Callable[[], Sequence[bytes]] = tuple
-    """Finds inputs that ran before it in the same process."""
+    """A function that returns the inputs that ran earlier in the same process."""
     is_needed: Callable[[], bool] = lambda: True
-    """Whether it is still worth a trial when its turn comes."""
+    """A function that returns whether the replay is still needed when it is about to start."""
 
     @property
     def most_tries(self) -> int:
-        """Number of tries after which it is flaky if none failed; 0: it counts as it is."""
+        """The number of passing attempts after which the crash is flaky; 0 skips reproduction."""
         if self.regression:
             return 1
         return self.job.selected.check.reproduction_attempts(TRIES)
 
     @property
     def may_be_left_behind(self) -> bool:
-        """Whether earlier inputs may be needed for it; scenarios of a suite take minutes each."""
+        """Whether to search for earlier inputs that the failure depends on.
+
+        Suites are excluded, because their scenarios take minutes each.
+        """
         engine = self.job.usual_engine
         replays_sequences = engine.forking is not None and not engine.capabilities.is_finite
         return self.failure.kind in _LEFT_BEHIND and replays_sequences
@@ -59,11 +62,11 @@ class Suspect:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Verdict:
-    """What clean processes made of a suspect.
+    """The result of replaying an unconfirmed crash in clean processes.
 
-    `failure` and `fingerprint` are what the clean process showed, or the suspect's own when it
-    showed nothing; the suspect's `data` has what it needs before it. `failed` of `tries` executions
-    failed; `same`: with the suspect's fingerprint.
+    `failure` and `fingerprint` come from the clean process, or from the suspect if no replay
+    failed. The suspect's `data` includes any inputs that must run first. `failed` out of `tries`
+    executions failed.
     """
 
     suspect: Suspect
@@ -74,12 +77,12 @@ class Verdict:
 
     @property
     def same(self) -> bool:
-        """Whether it failed again, and the same way."""
+        """Whether a replay failed with the same fingerprint as the original failure."""
         return self.failed > 0 and self.fingerprint == self.suspect.fingerprint
 
     @property
     def state(self) -> str:
-        """`confirmed` when every try failed, else `flaky`; `unconfirmed` when none took place."""
+        """`confirmed` if all attempts failed, `unconfirmed` if there were none, or else `flaky`."""
         if self.tries == 0:
             return "unconfirmed"
         return "confirmed" if self.failed == self.tries else "flaky"
@@ -91,21 +94,24 @@ class _Trial:
     replayer: Replayer
     tries: int
     search: Generator[bytes, bool, bytes | None] | None = None
-    """Looks for earlier inputs that it needs, once it passed alone."""
+    """The search for required earlier inputs, which starts once the input has passed on its own."""
     failed: int = 0
-    """How often it failed."""
+    """The number of attempts that failed."""
     last: Verdict | None = None
-    """What it would come to after the last failure."""
+    """The provisional verdict after the latest failure."""
     shown: Failure | None = None
-    """Failure that the suspect showed behind earlier inputs; None: none yet."""
+    """The failure that the input showed after earlier inputs, or None if it has not failed yet."""
 
 
 class Trials:
-    """A queue of suspects and the few clean processes that are trying some of them."""
+    """A queue of unconfirmed crashes, and the clean processes that are replaying some of them."""
 
     def __init__(self, folder: pathlib.Path, at_once: int, *, steady: bool = False) -> None:
-        """`steady`: a suspect is confirmed only when it fails each of `SURE` times, or of
-        `SURE_HANG` where each takes long; nothing is judged by a clock."""
+        """Create a queue that runs up to `at_once` replays at a time.
+
+        With `steady`, a crash is confirmed only if it fails `SURE` times in a row (a hang:
+        `SURE_HANG` times), and only hang detection depends on a clock.
+        """
         self._steady = steady
         self._folder = folder
         self._at_once = at_once
@@ -115,22 +121,24 @@ class Trials:
         self._replayers: dict[Hashable, Replayer] = {}
 
     def add(self, suspect: Suspect, *, can_wait: bool = False) -> None:
-        """Put a suspect at the end of the queue. One that `can_wait`, as a smaller input of a known
-        crash, lets all others go first."""
+        """Append an unconfirmed crash to the queue.
+
+        With `can_wait`, it runs after all others, which suits a smaller input of a known crash.
+        """
         (self._later if can_wait else self._waiting).append(suspect)
 
     def expect(self, job: Job) -> None:
-        """Have the job's subject imported now, so that its first suspect need not wait for that."""
+        """Import the job's subject now, so that its first replay does not have to wait for that."""
         self._free_replayer(job).prepare()
 
     @property
     def pending(self) -> int:
-        """Suspects without a verdict."""
+        """The number of unconfirmed crashes that have no verdict yet."""
         return len(self._waiting) + len(self._later) + len(self._running)
 
     @property
     def running(self) -> int:
-        """Clean processes at work now."""
+        """The number of clean processes that are running."""
         return len(self._running)
 
     @property
@@ -139,7 +147,7 @@ class Trials:
         return [fd for trial in self._running for fd in trial.replayer.fds]
 
     def poll(self) -> list[Verdict]:
-        """Verdicts that are in; starts what can be started. Never blocks."""
+        """Return the finished verdicts and start waiting replays, without blocking."""
         verdicts: list[Verdict] = []
         for trial in list(self._running):
             outcome = trial.replayer.poll()
@@ -149,7 +157,7 @@ class Trials:
                 verdicts += self._look_back(trial, outcome)
                 continue
             verdicts += self._heard(trial, outcome)
-        # A verdict may make waiting suspects needless, so it is judged before they begin.
+        # A leak verdict may make low-priority replays unnecessary, so return it before they start.
         while (self._waiting or self._later) and len(self._running) < self._at_once:
             if not self._waiting and any(it.failure.kind == "leak" for it in verdicts):
                 break
@@ -163,7 +171,7 @@ class Trials:
         return verdicts
 
     def _heard(self, trial: _Trial, outcome: Outcome) -> Iterator[Verdict]:
-        """Take what a clean process showed: the verdict, or the next try."""
+        """Handle the outcome of one replay: yield the verdict, or start the next attempt."""
         self._running.remove(trial)
         if outcome.failure is not None and outcome.fingerprint is not None:
             trial.failed += 1
@@ -192,12 +200,12 @@ class Trials:
             yield _not_again(trial.suspect, tries)
 
     def _is_to_fail_again(self, last: Verdict) -> bool:
-        """Whether one more failure is needed to be sure."""
+        """Return whether the input must fail once more to be confirmed."""
         enough = SURE_HANG if last.failure.kind == "hang" else SURE
         return self._steady and last.failed == last.tries < enough
 
     def _look_back(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
-        """Go on looking for earlier inputs; the verdict at the end."""
+        """Continue the search for earlier inputs, and yield the verdict when it ends."""
         suspect, search = trial.suspect, trial.search
         assert search is not None, "only such a trial looks back"
         same = outcome is not None and outcome.fingerprint == suspect.fingerprint
@@ -214,7 +222,7 @@ class Trials:
                 yield Verdict(row, trial.shown, suspect.fingerprint, 1, 1)
 
     def finish(self, deadline_s: float) -> list[Verdict]:
-        """Verdicts until then (monotonic seconds); what has none by then is unconfirmed."""
+        """Collect verdicts until the monotonic deadline, and mark the rest as unconfirmed."""
         verdicts: list[Verdict] = []
         while self.pending and time.monotonic() < deadline_s:
             verdicts += self.poll()
@@ -222,7 +230,7 @@ class Trials:
         return verdicts + self.abandon()
 
     def abandon(self) -> list[Verdict]:
-        """End all trials at once; their suspects are unconfirmed."""
+        """Abort all replays, and return verdicts for the crashes that were not confirmed."""
         passed = [trial for trial in self._running if trial.search is not None]
         tried = [_not_again(trial.suspect, trial.tries) for trial in passed]
         rest = [trial.suspect for trial in self._running if trial.search is None]
@@ -241,7 +249,10 @@ class Trials:
         return _Trial(suspect, replayer, tries)
 
     def _free_replayer(self, job: Job) -> Replayer:
-        """A replayer for the job. Checks share one as their workers share a prepared process."""
+        """Return an idle replayer for the job.
+
+        Checks share replayers as they share fork servers.
+        """
         for number in range(self._at_once):
             key = (subject_of(job), job.selected.name if self._steady else "", number)
             if key not in self._replayers:
@@ -254,7 +265,7 @@ class Trials:
 
 
 def _as_it_is(suspect: Suspect) -> Verdict:
-    """The verdict on what is not tried again: the run itself was the trial."""
+    """Return the verdict for a crash that is not replayed: the original failure confirms it."""
     return Verdict(suspect, suspect.failure, suspect.fingerprint, 1, 1)
 
 

@@ -14,7 +14,7 @@ from fuzzfarm.targets.support.errors import FarmError, one_line
 
 CRASH_KINDS: Final = ("new", "regressed", "known")
 LARGEST_SCALE: Final = 100
-"""Size of the largest scenarios, relative to the usual ones."""
+"""The maximum size of suite scenarios, relative to their default size."""
 LEAST_S: Final = 3.0
 """The shortest budget. A shorter one would end before a worker has imported its subject."""
 
@@ -86,7 +86,7 @@ class RunRequest:
         return cls.from_dict(record)
 
     def to_dict(self) -> dict[str, Any]:
-        """Return all fields as values of JSON."""
+        """Return all fields as JSON-compatible values."""
         values = {name: getattr(self, name) for name in _FIELDS}
         return {name: list(it) if isinstance(it, tuple) else it for name, it in values.items()}
 

@@ -79,7 +79,7 @@ def _receive(control: int) -> RunRequest:
 
 
 def _await_stop(control: int, caller: int) -> None:
-    """Interrupt the main thread once the caller has asked for that or has died.
+    """Interrupt the main thread once the caller asks the run to stop, or exits.
 
     PR_SET_PDEATHSIG would also fire when only the thread that started this process ends. The socket
     is not enough either, because a fork of the caller keeps it open.

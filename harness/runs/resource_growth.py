@@ -1,4 +1,4 @@
-"""Handles workers whose resources grow: has the growth probed, and explains replacements."""
+"""Handles workers whose resource usage grows: probes for leaks and explains worker restarts."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from fuzzfarm.harness.workers import resource_usage
 from fuzzfarm.targets.toolkit import input_sequences
 
 PROBES: Final = {False: 1, True: 3}
-"""Probes for one job: of early suspicions, and of workers that had to be replaced."""
+"""The number of leak probes per job, keyed by whether the worker had to be replaced."""
 
 
 class Growth:
-    """The reports of growth in one run."""
+    """The reports of growing resource usage in one run."""
 
     def __init__(self, findings: Findings) -> None:
         self._findings = findings
@@ -35,7 +35,7 @@ class Growth:
             return
         data = pathlib.Path(message.inputs).read_bytes()
         self._findings.try_out(job, data)
-        if message.replaced:  # one input may have taken all of it, which is a crash of its own
+        if message.replaced:  # the last input alone may have caused it, which is a separate crash
             self._findings.try_out(job, input_sequences.split(data)[-1])
 
     def unexplained(self) -> Iterator[tuple[Job, str]]:

@@ -48,7 +48,7 @@ def not_tested(
     for index, running in enumerate(places.jobs):
         totals, job = running.totals, running.job
         refusal, code = running.refused or ("", 0)
-        # Other refusals are reported as jobs that could not run.
+        # Jobs that stopped for any other error are reported as jobs that could not run.
         was_cut_short = code == MissingError.exit_code and totals.executions > 1
         if not running.started or (refusal and not was_cut_short):
             continue
@@ -93,7 +93,7 @@ def run_finished(
     back = tuple(crash for crash, said in certain.items() if said.regressed)
     known = tuple(crash for crash, said in certain.items() if not said.accepted)
     failing = {"new": new, "regressed": back, "known": known}
-    # A check that fails before it calls the subject has not found a bug of the subject.
+    # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
     return RunFinished(

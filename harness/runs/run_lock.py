@@ -12,11 +12,11 @@ from fuzzfarm.harness import locks
 
 @contextlib.contextmanager
 def in_use(folder: pathlib.Path) -> Iterator[None]:
-    """Make the folder and hold its lock, which a suspended process keeps and a killed one loses."""
+    """Create the folder and hold its lock. A suspended process keeps it; a killed one does not."""
     folder.mkdir(parents=True, exist_ok=True)
     descriptor = os.open(folder, os.O_RDONLY)
     try:
-        # Nobody else has the lock: `fuzz clean` does not look at new, empty folders.
+        # No other process can hold the lock, because `fuzz clean` ignores new, empty folders.
         locks.acquire(descriptor, 0.0, shared=True)
         yield
     finally:

@@ -1,4 +1,4 @@
-"""What a run's end means to whoever started it: its exit code."""
+"""Determines why a run ended, and its exit code."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
 def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
-    """The reason for the end of the run with this folder, and the error to raise for it."""
+    """Return the reason to report for a run that `error` ended, and the exception to raise."""
     if mishap(error):
         return "full" if is_full(error) else "surroundings", error
     if not (folder / NAME).exists():
@@ -25,8 +25,10 @@ def exit_code(
 ) -> int:
     """Return the exit code of a run.
 
-    It is 1 for `crashes`, else the code of a job that cannot run, 130 after an interruption, 3 if
-    no job began or one failed the health check, and else 0. Jobs that rest were not to begin.
+    After an internal or system error, it is the code of that error. Otherwise the first rule that
+    applies decides: 1 if there are `crashes`; 3 if a gate timed out; the code of a job that cannot
+    run; 130 after an interruption; 3 if no job started or one failed the health check; and else 0.
+    Jobs that only replay regression inputs are not expected to start.
     """
     if reason.startswith("broke"):
         return BROKEN

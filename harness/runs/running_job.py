@@ -1,4 +1,4 @@
-"""One job during a run: its worker, restarted when it dies, and the totals over all of them."""
+"""The state of one job during a run: its worker, which is restarted after a crash, and totals."""
 
 from __future__ import annotations
 
@@ -43,18 +43,17 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
 STILLBORN = 3
-"""A job whose worker dies so often in a row before it is ready is given up."""
+"""A job is abandoned once its worker has crashed this many times in a row during startup."""
 KILLED = 30
-"""Deaths in a row before a job is given up where somebody else killed the last: that says
-little."""
+"""The higher limit that applies if the worker was killed from outside, which is not its fault."""
 MAX_LOG_BYTES = 16 << 20
 START_LIMIT_S = 120.0
-"""Wall seconds that a worker has to import and instrument its subject."""
+"""The time that a worker has to import and instrument its subject, in wall-clock seconds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Death:
-    """A worker ended by itself: what it stands for, and the input it was executing."""
+    """The unexpected end of a worker, with the resulting failure and the input that was running."""
 
     pid: int
     cause: str
@@ -63,7 +62,7 @@ class Death:
 
 
 class Running:
-    """Starts, pauses and restarts the job's worker and adds up what it says."""
+    """A job in a run. It starts and restarts the job's worker, and adds up the worker's reports."""
 
     def __init__(
         self,
@@ -77,70 +76,72 @@ class Running:
         self.corpus = corpus
         self.subject = subject_of(job)
         self.reader = reader_of(job)
-        """Name of the job in the ledgers of the corpus."""
+        """The name under which the job appears in the corpus indexes."""
         self.totals = Totals()
         self.restarts = -1
-        """Processes that began to fuzz, but for the first."""
+        """The number of processes that started fuzzing after the first one."""
         self.started = False
         self.refused: tuple[str, int] | None = None
         self.over = self.rests = job.name in options.resting
-        """Whether nothing of it can run any more."""
+        """Whether the job has nothing left to run."""
         self.worker: Worker | None = None
         self.ready = False
         self.tally = Tally()
-        """Counts by test, if the job is a suite of them."""
+        """The counts for each test, if the job is a test suite."""
         self.large_seeds: tuple[str, ...] = ()
         """Seeds to run once, but not to mutate."""
         self.stored = 0
-        """Inputs that each worker runs before its search, where they do not count as executions."""
+        """The number of stored inputs that each worker runs first, if they are not budgeted."""
         self._folder = folder
         self._seed = seed
         self._options = options
         self._asked_s = 0.0
         self.start_s: float | None = None
-        """Wall seconds from asking for its first worker to the first execution."""
+        """The wall-clock seconds from requesting the first worker to its first execution."""
         self.said_ready = False
-        """Whether people were told of that."""
+        """Whether the `JobReady` event has been emitted."""
         self._before = 0
         self._inherited: int | None = None
         self._stillborn = 0
         self._deadly: dict[str, None] = {}
         self._known_hangs: tuple[str, ...] = ()
         self._died: tuple[int, int] | None = None
-        """Exit code and pid of the worker's fork, which waits to be told how to go on."""
+        """The exit code and PID of a crashed fork, while the worker waits to be restarted."""
         self._apart = False
-        """Whether the prepared process refused the job, which then begins in another one."""
+        """Whether the fork server rejected the job, which then starts in a new fork server."""
         self._rate = (time.monotonic(), 0, 0.0)
         self.is_suspicious = False
-        """Whether instrumentation may be the cause of its refusal."""
+        """Whether instrumentation may be the reason why the job cannot run."""
         self._loading_starved_s: float | None = None
-        """While an execution imports or compiles: how long it had waited for a processor before."""
+        """The time that the worker had waited for a CPU when its current import or compilation
+        began, or None if none is in progress.
+        """
 
     @property
     def seeds_folder(self) -> pathlib.Path:
-        """Where the job's seeds are staged."""
+        """The folder in which the job's seeds are staged."""
         return self._folder / "seeds"
 
     @property
     def discovered(self) -> int:
-        """Features that this run found beyond those of the corpus it began with."""
+        """The number of features that this run found in addition to those of the initial corpus."""
         return 0 if self._inherited is None else self.totals.features - self._inherited
 
     @property
     def has_worked(self) -> bool:
-        """Whether an execution has begun, even if the worker has not said so yet."""
+        """Whether an execution has started, even if the worker has not reported it yet."""
         if self.totals.executions or self.worker is None:
             return self.totals.executions > 0
         return self.ready and self.worker.executions() > 0
 
     @property
     def waited_s(self) -> float:
-        """Wall seconds since its worker was asked for; 0 once one was ready."""
+        """The wall-clock seconds since the worker was requested, or 0 once a worker was ready."""
         waits = self.started and self.start_s is None
         return time.monotonic() - self._asked_s if waits else 0.0
 
     def start(self, stock: Stock) -> None:
-        """Have a worker forked (again) from a prepared process; its first message is `begun`."""
+        """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job, dictionary = self.job, self.job.dictionary
         steady = self._options.steady
         spec = dataclasses.replace(
@@ -166,7 +167,7 @@ class Running:
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
 
     def begin_again(self) -> None:
-        """End the worker and forget what it ran into; the next one has other exclusions."""
+        """End the worker and reset its failures, so that the next starts with new exclusions."""
         self.finish()
         self.totals.begin_again()
         self._before = self.totals.executions
@@ -174,7 +175,10 @@ class Running:
         self._deadly, self._known_hangs, self._stillborn = {}, (), 0
 
     def _found_folder(self) -> str:
-        """Where the worker puts what it finds: in a steady run nobody takes it from there."""
+        """Return the folder for the worker's new inputs.
+
+        A deterministic run never collects them.
+        """
         if not self._options.steady:
             return str(self.corpus.inbox.box(self._folder.name, self.reader))
         found = self._folder / f"found-{self.restarts + 1}"
@@ -182,7 +186,7 @@ class Running:
         return str(found)
 
     def go_on(self) -> None:
-        """Have the worker fork again, if its fork died; what is to be avoided is known by now."""
+        """Have the worker fork again after its fork crashed, with the updated inputs to skip."""
         if self._died is None or self.worker is None:
             return
         self.ready, self._died = False, None
@@ -197,18 +201,18 @@ class Running:
         )
 
     def _left(self) -> int:
-        """Executions that are still to be done; -1: without end."""
+        """Return the number of executions that remain, or -1 if there is no limit."""
         limit = self._limit(self.restarts + 2)
         return -1 if limit is None else max(limit - self._before, 1)
 
     @property
     def is_done(self) -> bool:
-        """Whether it executed as often as it was to; never, where that is without end."""
+        """Whether the job has completed its requested number of executions, if it has one."""
         limit = self._limit(self.restarts + 1)
         return limit is not None and self.totals.executions >= limit
 
     def _limit(self, processes: int) -> int | None:
-        """Executions after which the job is over, all of so many processes together."""
+        """Return the job's total execution limit if it uses this many processes, or None."""
         executions = self._options.executions
         if executions is None or not self._options.steady:
             return None if executions is None else executions + self.totals.repeated
@@ -219,7 +223,7 @@ class Running:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
 
     def hear(self) -> list[Message]:
-        """Take in what the worker said; returns its sightings, covers and breakdowns."""
+        """Process the worker's new messages, and return those that the supervisor must handle."""
         worker = self.worker
         if worker is None:
             return []
@@ -237,7 +241,7 @@ class Running:
         return rest
 
     def _take(self, message: Message) -> Iterator[Message]:
-        """Take in one message; yields it if others have to know."""
+        """Process one message, and yield it if the supervisor must handle it too."""
         match message:
             case Begun():
                 self.restarts += 1
@@ -282,12 +286,14 @@ class Running:
         if coverage.origin == INITIAL and self._inherited is None:
             self._inherited = self.totals.features
         elif coverage.origin == IMPORTED and self._inherited is not None:
-            self._inherited += self.totals.features - before  # of the corpus, or of other workers
+            # These came from the corpus or other workers.
+            self._inherited += self.totals.features - before
 
     def reap(self, ended: bool) -> Death | None:
-        """What the end of the worker (`ended`, before it was heard) or of its fork means.
+        """Handle the end of the worker or its fork, and return the crash if there was one.
 
-        A job whose worker ended has none afterwards; with only the fork gone, it can `go_on`.
+        `ended` is whether the worker had exited before its messages were read. In that case the job
+        has no worker afterwards. If only the fork ended, call `go_on` to continue.
         """
         worker = self.worker
         if worker is None:
@@ -304,10 +310,11 @@ class Running:
         died_last = self.is_done and not self.over and code != 0
         if self.is_done:
             self.over = True
-            self.discard()  # or a fork that died last would be counted again in each round
+            # Otherwise a fork that crashed last would be counted again in each round.
+            self.discard()
         if self.refused is not None or (self.over and not died_last) or apart:
             return None
-        if failure is None:  # the worker ended itself before a leak could fill it
+        if failure is None:  # the worker exited to avoid running out of a leaked resource
             self.go_on()
             return None
         if not self.ready:
@@ -324,7 +331,7 @@ class Running:
         return Death(pid, cause_of(code), failure, data)
 
     def finish(self) -> None:
-        """Close a worker that was stopped; what it executed since it last spoke counts, too."""
+        """Close a stopped worker, and count the executions since its last report."""
         if self.worker is not None and self.ready:
             self._count(self.worker)
         self.discard()
@@ -334,20 +341,20 @@ class Running:
         self.totals.executions = max(self.totals.executions, executed)
 
     def discard(self) -> None:
-        """Close the worker, killing what is left of it."""
+        """Close the worker, and kill any of its processes that remain."""
         if self.worker is not None:
             self.worker.close()
             self.worker = None
             self._before = self.totals.executions
 
     def avoid(self, data: bytes) -> str:
-        """Pass over this input from now on, because it ends the process; returns its sha256."""
+        """Skip this input from now on, because it crashes the process. Return its SHA-256."""
         sha256 = hashlib.sha256(data).hexdigest()
         self._deadly[sha256] = None
         return sha256
 
     def rate(self) -> float:
-        """Executions per second since about a second ago."""
+        """Return the executions per second, measured over roughly the last second."""
         then_s, before, last = self._rate
         now_s = time.monotonic()
         if now_s - then_s < 1.0:
@@ -357,7 +364,7 @@ class Running:
         return last
 
     def trim_log(self) -> None:
-        """A subject that prints without end must not fill the disk."""
+        """Truncate an oversized log, so that a subject's output cannot fill the disk."""
         if self.worker is None:
             return
         log = self.worker.folder / "log.txt"

@@ -1,4 +1,4 @@
-"""Seeds of a job: folders of first inputs, whoever wrote them, staged for its workers."""
+"""Stages the seed inputs of a job in one folder for its workers."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ LARGE_BYTES = 1024
 
 
 def too_big(size_bytes: int, limit_bytes: int) -> str:
-    """Why a file is no input of a check."""
+    """Return the message for a file that exceeds the check's maximum input size."""
     return f"{size_bytes} bytes, but inputs of this check have at most {limit_bytes}"
 
 
 def stage_seeds(
     sources: Iterable[pathlib.Path], into: pathlib.Path, max_size_bytes: int
 ) -> tuple[tuple[str, ...], list[str]]:
-    """Link the usable seed files below `sources` into one folder.
+    """Link the usable seed files in the folders `sources` into the folder `into`.
 
-    Returns the paths of those above `LARGE_BYTES`, which are not linked: libFuzzer would make all
-    its inputs as long as the longest seed. And one line for each file that is not usable (too big
-    for the check, unreadable).
+    Return the paths of the seeds larger than `LARGE_BYTES`, and a message for each file that is too
+    big for the check or unreadable. Large seeds are not linked, because libFuzzer would grow its
+    inputs to the length of the longest seed.
     """
     into.mkdir(parents=True, exist_ok=True)
     problems: list[str] = []
@@ -43,7 +43,7 @@ def stage_seeds(
                     )
                 else:
                     with path.open("rb") as file:
-                        file.read(1)  # whether it can be read shows here, not in a worker
+                        file.read(1)  # report an unreadable file here, not in a worker
                     if status.st_size > LARGE_BYTES:
                         large.append(str(path.resolve()))
                     else:

@@ -1,7 +1,8 @@
-"""Which jobs work now: one for each place, in turns.
+"""Assigns jobs to worker slots, in time slices.
 
-A job that begins keeps its place until it is ready, and its turn lasts from then on; one that could
-not be ready before the run ends is not begun. A suite is never paused: it measures real time.
+A job that is starting keeps its slot until it is ready, and its time slice begins only then. A job
+that could not become ready before the run ends is not started. A suite is never paused, because it
+measures real time.
 """
 
 from __future__ import annotations
@@ -23,15 +24,16 @@ from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
 USEFUL_S = 0.5
-"""Seconds of work for which it is worth beginning a job."""
+"""The minimum fuzzing time, in seconds, for which it is worth starting a job."""
 MARGIN = 1.5
-"""How much longer the next subject may take to import than the slowest one so far."""
+"""The factor by which the next subject's import may be slower than the slowest one so far."""
 
 
 class Places:
-    """The jobs of a run, by index, and their turns; the first ones begin with it.
+    """The jobs of a run, by index, and their worker slots. The constructor starts the first jobs.
 
-    It is imported and made before what judges and tells: workers import their subjects meanwhile.
+    This object is created before the supervisor and the sinks are imported, so that the workers can
+    import their subjects in the meantime.
     """
 
     def __init__(self, home: Home, jobs: Sequence[Job], options: Options) -> None:
@@ -50,26 +52,26 @@ class Places:
             )
             for index, job in enumerate(jobs)
         ]
-        # Two turns for each job, if that can be: what it finds in the first one counts in others.
+        # Aim for two time slices per job, so that other jobs can use the inputs from its first one.
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
         slice_s = min(max(mean_s / 2, USEFUL_S), SLICE_S)
         self.turns = Turns([job.selected.check.weight for job in jobs], slice_s)
         self.stop_s = max((job.engine.capabilities.stop_s for job in jobs), default=0.0)
-        """Wall seconds that workers have to end in order."""
+        """The time that workers have to shut down gracefully, in wall-clock seconds."""
         self.problems: list[tuple[str, Job]] = []
-        """What a person should know of a job's inputs."""
+        """Messages for the user about a job's seeds and corpus."""
         self.give(options.parallel, self.left_s())
 
     def passed_s(self) -> float:
-        """Wall seconds since the run began."""
+        """Return the wall-clock seconds since the run began."""
         return time.monotonic() - self._began_s
 
     def left_s(self, reserve_s: float = 0.0) -> float:
-        """Seconds until the workers have to stop, so that `reserve_s` are left of the budget."""
+        """Return the seconds until the workers must stop to leave `reserve_s` of the budget."""
         return self._options.budget_s - max(self.stop_s, reserve_s) - self.passed_s()
 
     def alive(self) -> list[int]:
-        """Jobs that can run."""
+        """Return the indexes of the jobs that can still run."""
         return [
             index
             for index, running in enumerate(self.jobs)
@@ -77,7 +79,7 @@ class Places:
         ]
 
     def active(self) -> list[int]:
-        """Jobs that have a place."""
+        """Return the indexes of the jobs that occupy a worker slot."""
         return [
             index
             for index, running in enumerate(self.jobs)
@@ -85,10 +87,11 @@ class Places:
         ]
 
     def give(self, places: int, left_s: float) -> None:
-        """Pause jobs whose turn is over while others wait; start or resume those that are next."""
+        """Pause jobs whose time slice is over if others wait, and start or resume the next jobs."""
         alive = self.alive()
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
-        # Where counting ends each job, turns would only keep servers waiting.
+        # In a deterministic run each job ends after a fixed count, so time slices would only keep
+        # servers waiting.
         crowded = len(waiting) > places and not self._options.steady
         for index in self.active():
             running = self.jobs[index]
@@ -108,7 +111,7 @@ class Places:
             active.append(index_next)
 
     def _is_worth_it(self, index: int, left_s: float) -> bool:
-        """Whether the job has begun, or can still do something in the seconds that are left."""
+        """Return whether the job has started, or could still do useful work in the time left."""
         running = self.jobs[index]
         if running.started:
             return True
@@ -130,7 +133,7 @@ class Places:
         running.start(self._stock)
 
     def _prepare(self, running: Running) -> None:
-        """Put the inputs of a job in order, before its first worker reads them."""
+        """Stage a job's seeds and prepare its corpus, before its first worker reads them."""
         steady = self._options.steady
         stored = [running.corpus.folder] if steady else []
         sources = [running.job.seeds, *self._options.seeds, *stored]
@@ -148,21 +151,21 @@ class Places:
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
 
     def sharing(self, corpus: Corpus) -> set[str]:
-        """Subjects of the jobs that share this corpus, as its ledgers know them."""
+        """Return the index names of the subjects whose jobs share this corpus."""
         return {running.reader for running in self.jobs if running.corpus is corpus}
 
     def work(self, index: int) -> None:
-        """The job's turn begins now, unless it did before its worker's last fork."""
+        """Begin the job's time slice, unless it already began before the worker's latest fork."""
         if not self.turns.has(index):
             self.turns.begin(index, self.jobs[index].discovered)
 
     def stop(self) -> None:
-        """End all turns."""
+        """End all time slices."""
         for index in self.active():
             self.turns.end(index, self.jobs[index].discovered)
 
     def worked_s(self, index: int) -> float:
-        """Seconds that the job worked; if it never did, those that it was waited for."""
+        """Return the seconds that the job ran, or the time spent starting it if it never ran."""
         return self.turns.ran_s(index) or self.jobs[index].waited_s
 
     def close(self) -> None:

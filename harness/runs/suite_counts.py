@@ -1,4 +1,4 @@
-"""What the tests of a suite did, added up over the processes of a job and over jobs. Pure."""
+"""Adds up the results of a suite's tests over worker processes and jobs."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ if TYPE_CHECKING:
 
 
 class Tally:
-    """Hears of one job's tests, process by process."""
+    """The results of one job's tests, accumulated over its processes."""
 
     def __init__(self) -> None:
         self._before: dict[str, SuiteTestFinished] = {}
         self._now: dict[str, SuiteTestFinished] = {}
 
     def begin(self) -> None:
-        """Note that another process of the job begins to count from nothing."""
+        """Record that a new process of the job starts counting from zero."""
         self._before, self._now = {test.test: test for test in self.finished()}, {}
 
     def hear(self, said: Test) -> None:
-        """Take what the process says of one test; it replaces what it said before."""
-        from fuzzfarm.harness.runs.events import SuiteTestFinished  # imported after a run begins
+        """Record the current process's report on one test, which replaces its previous report."""
+        from fuzzfarm.harness.runs.events import SuiteTestFinished  # keeps the startup fast
 
         self._now[said.name] = SuiteTestFinished(
             test=said.name,
@@ -36,19 +36,19 @@ class Tally:
         )
 
     def forget(self, fingerprint: str, *, notes: bool) -> None:
-        """Drop a failure that was the farm's own, and the notes if the job begins again."""
+        """Drop a failure that instrumentation caused. With `notes`, also clear the notes."""
         for tests in (self._before, self._now):
             for name, test in tests.items():
                 failures = tuple(one for one in test.failures if one != fingerprint)
                 tests[name] = test._replace(failures=failures, note="" if notes else test.note)
 
     def finished(self) -> list[SuiteTestFinished]:
-        """Totals, in the order of the suite."""
+        """Return the totals for each test, in the order of the suite."""
         return together([*self._before.values(), *self._now.values()])
 
 
 def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
-    """One for each test: counts added, features the best, every failure once."""
+    """Combine the results for each test: add counts, keep the most features, merge failures."""
     found: dict[str, SuiteTestFinished] = {}
     for test in tests:
         before = found.get(test.test)

@@ -1,4 +1,4 @@
-"""The lines that a run ends with: first the crashes, then what was tried."""
+"""The summary at the end of a run: first the crashes, then the statistics of each job."""
 
 from __future__ import annotations
 
@@ -25,31 +25,31 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.omissions import Omissions
 
 WHOLE: Final = 5
-"""Crashes that are told with place and input; further ones have a line each."""
+"""The number of crashes that are shown with location and input. Further ones get one line each."""
 LIKELY: Final = 0.995
-"""Chance from which on it is as good as certain."""
+"""The probability from which new coverage is reported as almost certain."""
 
 
 @dataclasses.dataclass(slots=True)
 class Heard:
-    """What a listener heard of a run until its end, by job or by crash."""
+    """The events of a run that the summary needs, by job or by crash."""
 
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
     found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
-    """How many of them each job found."""
+    """The number of crashes that each job found."""
     told: dict[str, CrashTold] = dataclasses.field(default_factory=dict)
     refused: dict[str, str] = dataclasses.field(default_factory=dict)
     deaths: dict[str, int] = dataclasses.field(default_factory=dict)
     references: set[str] = dataclasses.field(default_factory=set)
-    """Jobs on subjects of the farm's own."""
+    """The jobs whose subject is a built-in reference implementation."""
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
 
     def note(self, job: str, event: Event) -> None:
-        """Keep what the summary needs of an event."""
+        """Record an event if the summary needs it."""
         match event:
             case JobStarted(reference=True):
                 self.references.add(job)
@@ -74,18 +74,18 @@ class Heard:
                 pass
 
     def refusals(self) -> dict[str, str]:
-        """Job that did not run → why. Jobs that share the work of a suite are one."""
+        """Return the reason for each job that did not run. Parallel workers count as one job."""
         return {job.partition("#")[0]: message for job, message in self.refused.items()}
 
 
 def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
-    """Lines for a person; `idle` is one about jobs that never began."""
+    """Yield the lines of the summary. `idle` is an optional line about jobs that never started."""
     yield from crashes(heard, run)
     yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
     for job, end in heard.finished.items():
         if end.executions and heard.tests and not end.edges:
-            continue  # scenarios, which say themselves what came of them
+            continue  # a suite of scenarios, whose results are already listed
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
         if job not in heard.not_tested:
             yield f"  {_more(end)}"
@@ -116,13 +116,13 @@ def shortcomings(heard: Heard) -> Iterator[str]:
 
 
 def crash_line(found: CrashFound) -> str:
-    """A crash in one line, for logs."""
+    """Format a crash as one line, for logs."""
     size = counted(found.size_bytes, "byte")
     return f"{found.crash} {_state(found)}, {found.kind}, {size}: {found.title}  {found.replay}"
 
 
 def counted(count: int, thing: str, ending: str = "s") -> str:
-    """So many things.
+    """Return a count followed by a noun in the singular or plural.
 
     >>> counted(1, "branch", "es"), counted(2000, "branch", "es")
     ('1 branch', '2,000 branches')
@@ -131,7 +131,7 @@ def counted(count: int, thing: str, ending: str = "s") -> str:
 
 
 def slowest(slowest_s: float) -> str:
-    """The time of the slowest execution, as exactly as it is known."""
+    """Format the duration of the slowest execution, or an upper bound if none was measured."""
     return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"
 
 
@@ -142,7 +142,7 @@ def _state(found: CrashFound) -> str:
 
 
 def crashes(heard: Heard, run: RunFinished) -> Iterator[str]:
-    """New crashes and those that are back first, each with all that helps."""
+    """Yield the lines that describe the crashes, starting with new and regressed ones."""
     rest = [crash for crash in run.known_crashes if crash not in run.regressed_crashes]
     order = (*run.new_crashes, *run.regressed_crashes, *rest, *run.flaky_crashes)
     known = [crash for crash in order if crash in heard.found]
@@ -167,7 +167,7 @@ def blocked_attempts(heard: Heard) -> Iterator[str]:
 
 
 def _is_idle(test: SuiteTestFinished) -> bool:
-    """Whether there is nothing to tell of a test; one may fail before its first test case."""
+    """Return whether a test neither ran nor failed. It can fail before its first test case."""
     return test.executions == 0 and not test.failures
 
 
@@ -210,7 +210,7 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
 
 
 def _more(end: JobFinished) -> str:
-    """Whether more time would be worth it."""
+    """Return a line that estimates whether more fuzzing would find new coverage."""
     if not end.executions:
         return f"nothing was tried: not ready after {end.active_s:.0f} s; give it more time"
     if end.chance_next_hour is None:

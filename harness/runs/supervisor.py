@@ -1,15 +1,15 @@
-"""Runs jobs on a budget and says what happens: a generator of events that knows no listener.
+"""Runs jobs within a budget, and yields events without knowing which sinks receive them.
 
-The whole way of a run:
+A run has these phases:
 
-1. `Places` began with the first jobs before this module was imported.
-2. One thread goes round and round (`_work`): who may work next gets a place; every worker is heard;
-   what it found goes to `Findings`, which has it tried again in a clean process; new inputs are
-   adopted; and once a second each job's progress is said.
-3. The round ends when the budget is used up, when nothing is left to do, or when a person asks.
-4. Workers are asked to stop, waited for and killed (`_wind_down`); the last suspects are tried.
+1. `Places` starts the first jobs before this module is imported.
+2. A single-threaded loop (`_work`) assigns worker slots and reads the workers' messages. It passes
+   failures to `Findings` for reproduction in a clean process, adds new inputs to the corpus, and
+   reports each job's progress once a second.
+3. The loop ends when the budget is used up, no work is left, or the user interrupts the run.
+4. `_wind_down` asks the workers to stop, waits for them, kills them, and replays the last failures.
 
-However the round ends, every child is gone afterwards, and the last event is `RunFinished`.
+However the loop ends, no child process remains, and the last event is `RunFinished`.
 """
 
 from __future__ import annotations
@@ -57,23 +57,23 @@ from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
-"""What `Findings.suspect` takes."""
+"""The arguments of `Findings.suspect`."""
 RESERVE_S = 1.0
-"""Before the budget ends workers stop, so that the last suspects can still be tried."""
+"""How long before the end of the budget the workers stop, if crashes wait to be reproduced."""
 LATE_S = 0.3
-"""After the budget ended, the last suspects may still be tried for so long."""
+"""How long after the end of the budget the last crashes may still be reproduced."""
 LAST_S = 1.0
-"""After the workers' time ended, a job that was begun may still come to its first execution."""
+"""How long the run waits past its deadline for a starting job to reach its first execution."""
 LAST_SHARE = 0.2
-"""Share of the budget that such a job may take instead, if that is more."""
+"""The share of the budget that the run waits for such a job instead, if that is longer."""
 LOOK_S = 0.1
-"""Wall seconds between two looks at the clock, at most."""
+"""The longest wait in one iteration of the main loop, in wall-clock seconds."""
 REPORT_S = 1.0
-"""Between two progress events of a job."""
+"""The interval between two progress events of a job."""
 
 
 class Supervisor:
-    """Runs the jobs; iterate `events` to the end."""
+    """The main loop of a run. Iterate over `events` to the end to run the jobs."""
 
     def __init__(self, home: Home, places: Places, options: Options, stop: Stop) -> None:
         self._options = options
@@ -89,9 +89,9 @@ class Supervisor:
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._growth = Growth(self._findings)
         self._held: list[Sighted] = []
-        """Sightings of a steady run, whose trials begin when all jobs are over."""
+        """The failures of a deterministic run, which are reproduced after all jobs have ended."""
         self._told: set[str] = set()
-        """Problems with inputs that were said."""
+        """The problems with inputs that have been reported."""
         self._omissions = Omissions()
         self._remedies = Remedies(places, self._trials, self._findings, self._omissions)
         self._is_working = True
@@ -99,7 +99,10 @@ class Supervisor:
         self._reported_s: dict[int, float] = {}
 
     def events(self) -> Iterator[Said]:
-        """All events of the run, `RunStarted` first, `RunFinished` last. Iterate to the end."""
+        """Run the jobs and yield all events, from `RunStarted` to `RunFinished`.
+
+        The caller must exhaust the iterator.
+        """
         options = self._options
         broke: Exception | None = None
         reason = "broke"
@@ -142,7 +145,7 @@ class Supervisor:
         if broke is not None:
             raise broke
 
-    # during
+    # The main loop
 
     def _work(self) -> Generator[Said, None, str]:
         jobs = [running.job for running in self._jobs]
@@ -160,7 +163,7 @@ class Supervisor:
                 return "late" if self._options.steady else "budget"
             if not self._places.alive() and not self._trials.pending:
                 self._places.stop()
-                yield from self._try_held()  # a diagnosis may have a job begin again
+                yield from self._try_held()  # a diagnosis may restart a job
                 if not self._places.alive():
                     return self._why_nothing_is_left()
             if left_s > 0:
@@ -173,8 +176,11 @@ class Supervisor:
             yield from self._report()
 
     def _expect_crashes(self) -> None:
-        """Use a core that is idle while the first subject is imported: a released package nearly
-        always fails within its first second, and a trial would import it again only then."""
+        """Start a replay process early if a core is idle while the first subject is imported.
+
+        A released package nearly always fails within its first second, and the replay would
+        otherwise have to import it at that point.
+        """
         begun = [running for running in self._jobs if running.started]
         is_idle = len({running.subject for running in begun}) < len(os.sched_getaffinity(0))
         if begun and is_idle and begun[0].job.selected.subject.package:
@@ -194,19 +200,20 @@ class Supervisor:
             yield Said(self._options.run, time.time(), attempt.job or None, event)
 
     def _left_s(self) -> float:
-        """Seconds until the workers have to stop."""
-        # The last suspects need a moment; with none waiting the workers may have it.
+        """Return the seconds until the workers have to stop."""
+        # Reserve time for reproduction only while crashes are waiting for it.
         return self._places.left_s(RESERVE_S if self._trials.pending else 0.0)
 
     def _is_about_to_begin(self, late_s: float) -> bool:
-        """Whether a job that has not executed anything yet is waited for, so many seconds late."""
-        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a limit
+        """Return whether to keep waiting for a job's first execution, `late_s` past the
+        deadline."""
+        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a hard limit
         if late_s >= max(LAST_S, share * self._options.budget_s):
             return False
         return not all(self._jobs[index].has_worked for index in self._places.active())
 
     def _give_places(self) -> None:
-        """A trial takes a worker's place: a crash that nobody confirmed is worth little."""
+        """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
         taken = 0 if self._options.steady else self._trials.running
         places = max(1, self._options.parallel - taken)
         self._places.give(places, self._left_s())
@@ -271,16 +278,22 @@ class Supervisor:
                 raise Broke(text)
 
     def _suspect(self, sighted: Sighted) -> None:
-        """Have a sighting tried: in a steady run later, when no verdict comes sooner or later than
-        the next sighting."""
+        """Queue a failure for reproduction.
+
+        A deterministic run postpones this, so that its result does not depend on whether a verdict
+        arrives before or after the next failure.
+        """
         if self._options.steady:
             self._held.append(sighted)
         else:
             self._findings.suspect(*sighted)
 
     def _try_held(self) -> Iterator[Said]:
-        """Try what was held back, one after the other, for as long as the run may take: of each
-        failure the smallest input, and larger ones until one fails again."""
+        """Reproduce the postponed failures one at a time, until the run's time limit.
+
+        For each failure, the smallest input is replayed first, and then larger ones until one fails
+        again.
+        """
         order = {running.job.name: number for number, running in enumerate(self._jobs)}
         first = {(job.name, mark): at for at, (job, mark, *_) in reversed([*enumerate(self._held)])}
 
@@ -312,7 +325,8 @@ class Supervisor:
     def _judge(self) -> Iterator[Said]:
         for job, found in self._findings.judge(self._trials.poll()):
             yield self._said(found, job)
-        # A gate's result must not depend on the clock: it begins again, and may then be late.
+        # A gate's result must not depend on the clock, so it always restarts the job, even if it
+        # then times out.
         left_s = math.inf if self._options.steady else self._places.left_s()
         yield from self._remedy(left_s if self._is_working else 0.0)
 
@@ -359,10 +373,10 @@ class Supervisor:
                 running.job,
             )
 
-    # after
+    # Shutdown
 
     def _wind_down(self) -> Iterator[Said]:
-        """Stop the workers (ask, wait, kill), hear their last words, try the last suspects."""
+        """Stop the workers, read their last messages, and reproduce the remaining failures."""
         self._is_working = False
         self._places.stop()
         workers = [running.worker for running in self._jobs if running.worker is not None]
@@ -386,11 +400,11 @@ class Supervisor:
 
     def _last_words(self) -> Iterator[Said]:
         for index, running in enumerate(self._jobs):
-            if running.started:  # what ended before a job was refused is true as well
+            if running.started:  # results from before a job's error are still valid
                 yield from (self._said(test, running.job) for test in running.tally.finished())
             if running.started and running.refused is None:
                 yield self._said(job_finished(self._places, index, self._findings), running.job)
 
     def _said(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
-        """The event in its envelope; it happened so many seconds ago."""
+        """Wrap an event that happened `ago_s` seconds ago in its envelope."""
         return Said(self._options.run, time.time() - ago_s, job.name if job else None, event)

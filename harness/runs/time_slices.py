@@ -1,4 +1,4 @@
-"""Whose turn it is, by the clock: the bookkeeping between the supervisor and the schedule."""
+"""Tracks the time slices of jobs by the clock, on behalf of the scheduler."""
 
 from __future__ import annotations
 
@@ -17,36 +17,39 @@ class _Turn:
 
 
 class Turns:
-    """Accounts of all jobs, by index, and the turns that are going on now."""
+    """The scheduler accounts of all jobs, by index, and the time slices in progress."""
 
     def __init__(self, weights: Sequence[float], slice_s: float = scheduler.SLICE_S) -> None:
-        """`slice_s`: seconds that a turn lasts when others wait. Until then a turn lasts as long
-        as all of the job's before it: what a check shows at once does not wait for the others."""
+        """Create the accounts. `slice_s` is the longest time slice while other jobs are waiting.
+
+        Up to that limit, a slice lasts as long as all of the job's earlier slices together. Every
+        job thus gets a short slice early, which finds shallow bugs without delay.
+        """
         self._slice_s = slice_s
         self._accounts = [scheduler.Account(weight) for weight in weights]
         self._turns: dict[int, _Turn] = {}
 
     def next(self, waiting: Sequence[int]) -> int | None:
-        """Which of the waiting jobs has the next turn."""
+        """Return the index of the waiting job that runs next."""
         return scheduler.pick(self._accounts, waiting)
 
     def begin(self, index: int, discovered: int) -> None:
-        """The job runs from now on; it has discovered so many features by now."""
+        """Begin a time slice for the job, which has found `discovered` features so far."""
         pull = scheduler.pulls(self._accounts)[index]
         self._turns[index] = _Turn(time.monotonic(), discovered, pull)
 
     def has(self, index: int) -> bool:
-        """Whether the job has a turn now."""
+        """Return whether the job has a time slice in progress."""
         return index in self._turns
 
     def is_over(self, index: int) -> bool:
-        """Whether the job had its slice."""
+        """Return whether the job has used up its time slice."""
         turn = self._turns.get(index)
         slice_s = min(max(self._accounts[index].ran_s, scheduler.FIRST_S), self._slice_s)
         return turn is None or time.monotonic() - turn.began_s >= slice_s
 
     def end(self, index: int, discovered: int) -> None:
-        """The job does not run any more: charge what it used."""
+        """End the job's time slice, and charge the time to its account."""
         turn = self._turns.pop(index, None)
         if turn is not None:
             self._accounts[index] = scheduler.charge(
@@ -57,13 +60,13 @@ class Turns:
             )
 
     def ran_s(self, index: int) -> float:
-        """Seconds that the job ran so far."""
+        """Return the seconds that the job has run so far."""
         turn = self._turns.get(index)
         now = time.monotonic() - turn.began_s if turn is not None else 0.0
         return self._accounts[index].ran_s + now
 
     def share(self, index: int) -> float:
-        """The job's part of the time that all jobs ran, 0 to 1."""
+        """Return the job's share of the total running time of all jobs, from 0 to 1."""
         ran_s = [self.ran_s(other) for other in range(len(self._accounts))]
         total_s = sum(ran_s)
         return ran_s[index] / total_s if total_s else 0.0

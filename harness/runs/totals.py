@@ -10,11 +10,11 @@ from fuzzfarm.harness.protocol.messages import Progress
 
 @dataclasses.dataclass(slots=True)
 class Totals:
-    """Counts over all workers of the job; edges and features are the best of them."""
+    """The counts of a job over all its workers. `edges` and `features` are maxima, not sums."""
 
     executions: int = 0
     repeated: int = 0
-    """Executions before the job last began again, without the code that broke them."""
+    """The executions before the job was last restarted with less instrumentation."""
     blocked: int = 0
     """Executions that ended at an attempt that the sandbox blocked."""
     edges: int = 0
@@ -23,9 +23,9 @@ class Totals:
     sampled: int = 0
     singletons: int = 0
     note: str = ""
-    """Warning of the latest worker about this job, for a person; empty: none."""
+    """The latest worker's warning about this job, or ""."""
     silent: frozenset[str] | None = None
-    """Declared exceptions that excused nothing in any worker; None: no worker told yet."""
+    """The known deviations that applied in no worker, or None before the first report."""
     scenario: str = ""
     is_blind: bool = False
     failures: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
@@ -37,16 +37,16 @@ class Totals:
     )
 
     def begin_worker(self) -> None:
-        """Note that another process of the job begins to count from zero."""
+        """Record that a new process of the job starts counting from zero."""
         self._untested_before = self.untested
 
     def begin_again(self) -> None:
-        """Forget what went wrong so far, because the job starts over with other exclusions."""
+        """Reset the failure counts, because the job restarts with different exclusions."""
         self.repeated, self.blocked = self.executions, 0
         self.failures, self.untested = collections.Counter(), collections.Counter()
 
     def add(self, progress: Progress, before: int) -> None:
-        """Take in the progress of a worker that began after so many executions of the job."""
+        """Add the progress of a worker that started after `before` executions of the job."""
         self.executions = before + progress.executions
         self.slowest_s = max(self.slowest_s, progress.slowest_s)
         if progress.sampled >= self.sampled:

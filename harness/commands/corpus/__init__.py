@@ -1,4 +1,4 @@
-"""`fuzz corpus`: keeps what runs found, between runs and machines."""
+"""`fuzz corpus`: manages the corpus and shares it between runs and machines."""
 
 from __future__ import annotations
 
@@ -11,4 +11,4 @@ VERBS = ("push", "pull", "merge", "prune", "stats")
 
 @click.group("corpus", cls=Verbs, package=__name__, verbs=VERBS)
 def command() -> None:
-    """Keep the inputs that runs found, between runs and machines."""
+    """Inspect, minimize and share the corpus."""

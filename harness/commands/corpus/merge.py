@@ -1,4 +1,4 @@
-"""`fuzz corpus merge`: brings together what several machines found."""
+"""`fuzz corpus merge`: combines the corpora of several state directories."""
 
 from __future__ import annotations
 
@@ -16,9 +16,11 @@ from fuzzfarm.harness.home import default_root, open_home
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
 def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json: bool) -> None:
-    """Take the inputs of each other HOME into this one, with what was measured of them.
+    """Merge the corpora of other state directories into this one.
 
-    Nothing there is changed, and merging again changes nothing. `triage import` brings crashes.
+    Each HOME is a state directory, such as a copy of another machine's .fuzz. Its inputs and their
+    coverage results are copied, and HOME itself is not modified. Merging twice has no further
+    effect. To merge crashes, use `triage import`.
     """
     from fuzzfarm.harness.archive import merge
 

@@ -1,4 +1,4 @@
-"""`fuzz corpus prune`: makes the corpus smaller, and shows that it reaches as much as before."""
+"""`fuzz corpus prune`: minimizes the corpus and shows that its coverage is unchanged."""
 
 from __future__ import annotations
 
@@ -27,11 +27,13 @@ if TYPE_CHECKING:
 @click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
 @no_sandbox
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
-    """Remove inputs that reach nothing more than the others do, on any subject that has measured
-    them.
+    """Remove corpus inputs that add no coverage.
 
-    The selected subjects run all inputs again; without a SELECTION, all that the ledgers of this
-    home know. What others need stays, and so do corpora of up to 64 inputs.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT], as for `fuzz run`. The selected subjects run all
+    inputs again. The default is every subject that has used the corpus.
+
+    An input is kept if any other subject needs it or has not measured it yet. A corpus with at most
+    64 inputs is not pruned.
     """
     from fuzzfarm.harness.archive.prune import prune
 
@@ -48,7 +50,7 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
 
 
 def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
-    """The jobs that measure, by corpus; those that cannot are told."""
+    """Return the jobs that will measure each corpus, and print the ones that are skipped."""
     from fuzzfarm.harness.archive import local_corpus
     from fuzzfarm.harness.archive.pack import Key
     from fuzzfarm.harness.jobs.plan import make_jobs

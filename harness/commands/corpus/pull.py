@@ -1,4 +1,4 @@
-"""`fuzz corpus pull`: has the corpus back, and raises an alarm when it is not what it was."""
+"""`fuzz corpus pull`: restores the corpus from a remote, and fails if inputs are missing."""
 
 from __future__ import annotations
 
@@ -24,10 +24,13 @@ FIRST = "Nothing was ever pushed: an empty PLACE is no alarm."
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
-    """Take the corpus of PLACE into this home: a folder, or s3://BUCKET/PREFIX.
+    """Download the corpus from a folder or an S3 bucket.
 
-    With several, the first that gives all that it remembers; the others are spare copies. Exit 4
-    when none does: the corpus is gone, has shrunk or is damaged. What could be read is here then.
+    REMOTE is a folder or s3://BUCKET/PREFIX that `fuzz corpus push` has written to. Further remotes
+    are fallbacks: they are tried in order until one has a complete corpus.
+
+    Exits with code 4 if the corpus is missing, has shrunk or is damaged in every remote. All
+    readable inputs are still restored.
     """
     from fuzzfarm.harness.archive.pull import pull
     from fuzzfarm.harness.archive.remote import open_place
@@ -55,7 +58,7 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
 
 
 def _alarm(came: Pulled) -> str:
-    """Line that says which inputs did not come, and what to do."""
+    """Return the message that explains which inputs are missing and what to do about it."""
     if not came.found:
         what = "no corpus was restored, though one was expected"
         return f"{what}: name a spare copy behind it, or say --first if there never was one"

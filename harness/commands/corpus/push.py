@@ -1,4 +1,4 @@
-"""`fuzz corpus push`: brings the corpus to a place from where later runs have it back."""
+"""`fuzz corpus push`: uploads the corpus to a remote, from which later runs can restore it."""
 
 from __future__ import annotations
 
@@ -19,11 +19,13 @@ PRUNE = "Also remove from PLACE what this home had from there and removed since.
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -> None:
-    """Bring the corpus of this home to PLACE: a folder, or s3://BUCKET/PREFIX.
+    """Upload the corpus to a folder or an S3 bucket.
 
-    What is there is not sent again, and several machines may push at once. Server and login of a
-    bucket are in the usual variables: AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-    AWS_REGION.
+    REMOTE is a folder or s3://BUCKET/PREFIX. Only new inputs are uploaded, and several machines can
+    push at the same time.
+
+    Access to a bucket is configured with AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+    and AWS_REGION.
     """
     from fuzzfarm.harness.archive.push import Push
     from fuzzfarm.harness.archive.remote import open_place

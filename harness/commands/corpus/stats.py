@@ -1,4 +1,4 @@
-"""`fuzz corpus stats`: what a home keeps, in numbers."""
+"""`fuzz corpus stats`: prints statistics for the corpus of each check."""
 
 from __future__ import annotations
 
@@ -20,8 +20,11 @@ if TYPE_CHECKING:
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
 def command(home: pathlib.Path | None, as_json: bool) -> None:
-    """Show the corpus of each check: inputs, bytes, oldest and newest; and how many of them each
-    subject needs, has not measured, or has set aside because they failed."""
+    """Show the size and age of each check's corpus.
+
+    For each subject, also show how many inputs add coverage, are not yet measured, or are excluded
+    because they failed.
+    """
     from fuzzfarm.harness.archive import local_corpus, stats
 
     store = find_home(home or default_root())
