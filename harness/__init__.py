@@ -3,5 +3,5 @@
 import sys
 
 if sys.platform != "linux":  # clearer than a traceback from the first import of `fcntl`
-    sys.stderr.write("fuzzfarm runs on Linux: on Windows use WSL, elsewhere a container\n")
+    sys.stderr.write("fuzzfarm runs only on Linux: use WSL on Windows, or a container elsewhere\n")
     raise SystemExit(3)

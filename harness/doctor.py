@@ -68,7 +68,7 @@ def of_subjects(registry: Registry) -> list[Finding]:
                 findings.append(Finding(what, "missing", detail, required=required))
                 continue
             version = requirements.installed(subject.package) if subject.package else None
-            detail = f"{subject.package} {version}" if version else "in the target"
+            detail = f"{subject.package} {version}" if version else "no package needed"
             findings.append(Finding(what, "ok", detail, required=required))
     return findings
 
@@ -82,15 +82,15 @@ def of_home(home: pathlib.Path) -> list[Finding]:
         Finding(
             "home",
             "ok" if writable else "missing",
-            f"{home} is {'writable' if writable else 'not writable'}",
-            "" if writable else "choose another with --home or FUZZ_HOME",
+            f"the state directory {home} is {'writable' if writable else 'not writable'}",
+            "" if writable else "choose another directory with --home or FUZZ_HOME",
             required=True,
         ),
         Finding(
             "disk",
             "ok" if free >= MIN_DISK_BYTES else "missing",
             f"{free / GIB:.1f} GiB free",
-            "" if free >= MIN_DISK_BYTES else "free some space, or choose another --home",
+            "" if free >= MIN_DISK_BYTES else "free some space, or choose another disk with --home",
         ),
     ]
 
@@ -139,7 +139,7 @@ def _python() -> Finding:
     ours = platform.python_implementation() == "CPython" and sys.platform == "linux"
     detail = f"{platform.python_implementation()} {platform.python_version()} on "
     detail += f"{platform.system()} {platform.machine()}"
-    remedy = "" if ours else "the farm needs CPython on Linux"
+    remedy = "" if ours else "fuzzfarm needs CPython on Linux"
     return Finding("python", "ok" if ours else "missing", detail, remedy, required=True)
 
 
@@ -162,7 +162,7 @@ def _engine() -> Finding:
             check=False,
         )
     except subprocess.TimeoutExpired:
-        reason = f"its import takes more than {IMPORT_TIMEOUT_S:.0f} s"
+        reason = f"the import took more than {IMPORT_TIMEOUT_S:.0f} s"
     else:
         if done.returncode == 0:
             return Finding("atheris", "ok", version, required=True)
@@ -185,12 +185,12 @@ def _machine() -> list[Finding]:
     memory = memory_bytes()
     enough = memory >= MIN_MEMORY_BYTES
     return [
-        Finding("cores", "ok", f"{cores} to use"),
+        Finding("cores", "ok", f"{cores} available"),
         Finding(
             "memory",
             "ok" if enough else "missing",
             f"{memory / GIB:.1f} GiB",
-            "" if enough else f"a worker may want {MIN_MEMORY_BYTES / GIB:.0f} GiB",
+            "" if enough else f"a worker may need up to {MIN_MEMORY_BYTES / GIB:.0f} GiB",
         ),
     ]
 

@@ -45,7 +45,12 @@ class Duration(click.ParamType):  # type: ignore[type-arg,unused-ignore] # gener
         try:
             return _number(text)
         except ValueError:
-            self.fail(f"{value!r} is no time: write {self.name}, or 90s, 5m, 1h30m", param, ctx)
+            self.fail(
+                f"{value!r} is not a duration: give a number of {self.name}, or e.g. 90s, 5m or "
+                "1h30m",
+                param,
+                ctx,
+            )
 
 
 def _number(text: str) -> float:

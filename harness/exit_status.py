@@ -28,13 +28,13 @@ NOBODY_READS = 141
 
 
 _FULL = (errno.ENOSPC, errno.EDQUOT)
-_ELSEWHERE = "or choose another place, as with --home DIR"
+_ELSEWHERE = "or choose another location, e.g. with --home DIR"
 _REMEDIES = {
-    **dict.fromkeys((errno.EACCES, errno.EPERM), f"give this user the right, {_ELSEWHERE}"),
-    errno.EROFS: f"mount it for writing, {_ELSEWHERE}",
+    **dict.fromkeys((errno.EACCES, errno.EPERM), f"give this user permission, {_ELSEWHERE}"),
+    errno.EROFS: f"remount the file system as writable, {_ELSEWHERE}",
     errno.EIO: f"check the disk, {_ELSEWHERE}",
-    errno.EFBIG: "raise the limit: ulimit -f",
-    **dict.fromkeys((errno.EMFILE, errno.ENFILE), "raise the limit: ulimit -n"),
+    errno.EFBIG: "raise the file size limit with ulimit -f",
+    **dict.fromkeys((errno.EMFILE, errno.ENFILE), "raise the limit on open files with ulimit -n"),
 }
 """The suggested fix for each `errno` that is caused by the user's system."""
 
@@ -58,9 +58,9 @@ def mishap(error: Exception) -> str:
     if isinstance(error, FarmError):
         return last
     if is_full(error):
-        return f"the disk is full: {last}; make room, or choose another with --home DIR"
+        return f"the disk is full: {last}; free some space, or choose another disk with --home DIR"
     if "No usable temporary directory" in last:
-        return "there is no folder for temporary files that can be written: set TMPDIR"
+        return "there is no writable folder for temporary files: set TMPDIR"
     if isinstance(error, FileNotFoundError) and not os.lstat(os.curdir).st_nlink:
         return "the working directory was removed: change to one that exists"
     remedies = (text for number, text in _REMEDIES.items() if f"[Errno {number}]" in last)
@@ -119,7 +119,10 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
 
 def _broken(name: str) -> int:
     traceback.print_exc()
-    _say(f"{name}: this is a bug of the farm, not of what it tests; please report the lines above")
+    _say(
+        f"{name}: this is a bug in fuzzfarm, not in the code under test; please report the "
+        "traceback above"
+    )
     return BROKEN
 
 

@@ -90,8 +90,8 @@ def open_home(root: pathlib.Path) -> Home:
 def unwritable(root: pathlib.Path, error: Exception) -> FarmError:
     """Return the error that explains why the state directory at `root` is not writable."""
     return FarmError(
-        f"home {root} cannot be written: {_reason(error)}; "
-        "choose another with --home DIR or FUZZ_HOME"
+        f"the state directory {root} cannot be written: {_reason(error)}; choose another with "
+        "--home DIR or FUZZ_HOME"
     )
 
 
@@ -105,8 +105,8 @@ def find_home(root: pathlib.Path) -> Home:
         os.listdir(home.root)  # noqa: PTH208 - its error explains the cause
     except (OSError, ValueError, RuntimeError) as error:
         raise FarmError(
-            f"home {root} cannot be read: {_reason(error)}; `fuzz run` makes one, "
-            "choose another with --home DIR or FUZZ_HOME"
+            f"the state directory {root} cannot be read: {_reason(error)}; create it with `fuzz "
+            "run`, or choose another with --home DIR or FUZZ_HOME"
         ) from error
     return home
 

@@ -70,7 +70,9 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
     or MissingError if the job cannot run at all.
     """
     if job.engine.forking is None:
-        raise FarmError(f"{job.name}: only Python code can be measured; select another check")
+        raise FarmError(
+            f"{job.name}: coverage can only be measured for Python code; select another check"
+        )
     done = lost = 0
     folder.mkdir(parents=True, exist_ok=True)
     batches = [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
@@ -115,7 +117,9 @@ def _batch(
         text = ended.stderr.decode(errors="replace").strip()
         if ended.returncode >= 0 and "Traceback" not in text:  # an input called `os._exit`
             return None
-        raise RuntimeError(f"{job.name}: the tracing child ended oddly: {text[-2000:]}") from None
+        raise RuntimeError(
+            f"{job.name}: the coverage process ended unexpectedly: {text[-2000:]}"
+        ) from None
     if "refused" in said:
         kind = MissingError if said["exit_code"] == MissingError.exit_code else FarmError
         raise kind(said["refused"])

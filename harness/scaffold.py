@@ -27,19 +27,21 @@ TEMPLATES = {
 }
 """The template for each file of a new target. `$name` and `$module` are substituted in it."""
 SEEDS = {"one": b"3:abc,", "two": b"0:,5:hello,"}
-PACKAGE = '"""Targets of this project for the farm: every package in here is one."""\n'
+PACKAGE = '"""The fuzzfarm targets of this project. Each subpackage is one target."""\n'
 
 
 def check_name(name: str, registry: Registry) -> None:
     """Raise FarmError if `name` is not a valid target name or is already taken."""
     if NAME.fullmatch(name) is None or keyword.iskeyword(name) or name in ("tests", "corpus"):
         raise FarmError(
-            f"{name!r} cannot name a target: use a letter and then a-z, 0-9 or _, "
-            "and no word of Python's, e.g. 'fuzz new cron'"
+            f"{name!r} is not a valid target name: use a-z, 0-9 and _, start with a letter, and "
+            "avoid Python keywords, 'tests' and 'corpus', e.g. 'fuzz new cron'"
         )
     taken = registry.found.get(name)
     if taken is not None:
-        raise FarmError(f"there is a target {name!r} already, in {taken.folder}: choose another")
+        raise FarmError(
+            f"the target {name!r} already exists in {taken.folder}: choose another name"
+        )
 
 
 def project_file(start: pathlib.Path) -> pathlib.Path:
@@ -65,14 +67,14 @@ def module_of(package: str, project: pathlib.Path) -> str:
     fine = all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
     if not parts or not fine or parts[0] == FARM or parts[0] in sys.stdlib_module_names:
         raise FarmError(
-            f"--package {package!r} cannot hold targets: name a folder below {project} that Python "
-            f"can import and that hides none of its or the farm's modules, e.g. fuzz_targets"
+            f"--package {package!r} cannot be used for targets: name an importable folder in "
+            f"{project} that does not shadow fuzzfarm or a standard module, e.g. fuzz_targets"
         )
     for parent in path.parents:
         if (project / parent / "__init__.py").is_file():
             raise FarmError(
-                f"--package {package!r} lies in the package {parent}, which would be imported "
-                "before it can be instrumented: choose a folder outside of it, e.g. fuzz_targets"
+                f"--package {package!r} is inside the package {parent}, which would be imported "
+                "before it can be instrumented: choose a folder outside it, e.g. fuzz_targets"
             )
     if (project / path).exists() and not (project / path).is_dir():
         raise FarmError(f"--package {package!r} is a file: name a folder, e.g. fuzz_targets")
@@ -87,9 +89,9 @@ def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
     """
     folder = package / name
     if folder.exists():
-        raise FarmError(f"{folder} exists already: choose another name, or remove it")
+        raise FarmError(f"{folder} already exists: choose another name, or remove it")
     if _defines_target(package / "__init__.py"):
-        raise FarmError(f"{package} is a target itself: choose another folder with --package")
+        raise FarmError(f"{package} is itself a target: choose another folder with --package")
     words = {"name": name, "module": f"{module}.{name}"}
     templates = importlib.resources.files("fuzzfarm.harness") / "templates"
     for path, template in TEMPLATES.items():

@@ -54,7 +54,11 @@ class Verbs(click.Group):
             return super().resolve_command(ctx, args)
         known = self.list_commands(ctx)
         near = difflib.get_close_matches(name, known, n=3)
-        hint = f"did you mean {' or '.join(near)}?" if near else f"there are {', '.join(known)}."
+        hint = (
+            f"did you mean {' or '.join(near)}?"
+            if near
+            else f"the commands are {', '.join(known)}."
+        )
         raise click.UsageError(f"there is no command {name!r}: {hint}", ctx)
 
     def _offered(self) -> dict[str, Any]:

@@ -31,10 +31,10 @@ class Bucket:
         self.label = text.rstrip("/")
         bucket, _, prefix = text.removeprefix(SCHEME).strip("/").partition("/")
         if not bucket:
-            raise FarmError(f"{text} names no bucket: write s3://BUCKET/PREFIX")
+            raise FarmError(f"{text} has no bucket name: write s3://BUCKET/PREFIX")
         # Without credentials, obstore would query the metadata endpoints of cloud providers.
         if missing := [name for name in LOGIN if not os.environ.get(name)]:
-            raise FarmError(f"{text} needs a login: set {' and '.join(missing)}")
+            raise FarmError(f"{text} needs credentials: set {' and '.join(missing)}")
         with needed("s3", f"{SCHEME}…"):
             import obstore
             from obstore import exceptions, store
@@ -102,9 +102,9 @@ class Bucket:
             case "404":
                 reason = f"there is no bucket {self._bucket}"
             case "401" | "403":
-                reason = f"the login is refused: look at {' and '.join(LOGIN)}"
+                reason = f"the credentials were rejected: check {' and '.join(LOGIN)}"
             case "":
                 reason = text.partition("\n")[0].rpartition(" - ")[2]
             case code:
-                reason = f"the server answers {code} {status[2] if status else ''}".rstrip()
+                reason = f"the server responded with {code} {status[2] if status else ''}".rstrip()
         return UnreachableError(f"{self.label}: {reason}; server: {self._server}")

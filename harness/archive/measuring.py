@@ -56,7 +56,10 @@ def measure(
         if data is None:
             break
         deadly[hashlib.sha256(data).hexdigest()] = SPENT
-    raise FarmError(f"{job.name}: its process ends again and again; nothing was removed for it")
+    raise FarmError(
+        f"{job.name}: the measuring process keeps crashing, so no inputs were removed for this "
+        "subject"
+    )
 
 
 def _spec(

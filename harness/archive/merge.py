@@ -29,8 +29,9 @@ def opened(path: pathlib.Path) -> Home:
     home = find_home(path)
     if not any((home.root / name).is_dir() for name in ("corpus", "crashes")):
         raise FarmError(
-            f"{path} is no home: it has neither corpus/ nor crashes/; packs of `fuzz corpus push` "
-            f"are taken in by fuzz corpus pull {path}, archives by triage import {path}"
+            f"{path} is not a state directory, because it has neither corpus/ nor crashes/: use "
+            f"`fuzz corpus pull {path}` for a corpus remote, or `triage import {path}` for an "
+            "archive"
         )
     return home
 

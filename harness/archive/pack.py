@@ -175,12 +175,12 @@ def index_end(beginning: bytes) -> int:
     Raise DamagedError if the data is not a pack or has a newer format.
     """
     if len(beginning) < HEAD.size:
-        raise DamagedError("it is cut off")
+        raise DamagedError("it is truncated")
     mark, version, size = HEAD.unpack_from(beginning)
     if mark != MARK:
-        raise DamagedError("it is no pack of a corpus")
+        raise DamagedError("it is not a corpus pack")
     if version > VERSION:
-        raise LaterError(f"a later fuzzfarm wrote it (format {version}): update this one")
+        raise LaterError(f"it was written by a newer fuzzfarm (format {version}): upgrade fuzzfarm")
     if HEAD.size + size > MOST_BYTES:
         raise DamagedError("its index is too large")
     return HEAD.size + int(size)
@@ -193,7 +193,7 @@ def read_index(beginning: bytes) -> Index:
         unpacker = zlib.decompressobj()
         text = unpacker.decompress(beginning[HEAD.size : end], INDEX_BYTES)
         if not unpacker.eof:
-            raise DamagedError("its index is cut off, or too large")
+            raise DamagedError("its index is truncated or too large")
         records = json.loads(text)["corpora"]
         index = dict(_read_part(record) for record in records)
     except (zlib.error, ValueError, TypeError, KeyError, RecursionError) as error:
@@ -217,7 +217,7 @@ def _read_part(record: Any) -> tuple[Key, Part]:
         and sum(sizes) < PACK_BYTES + INPUT_BYTES
     )
     if not sound:
-        raise ValueError("no index that a farm wrote")
+        raise ValueError("invalid index entry")
     return key, Part(names, sizes, times, verdicts)
 
 
@@ -238,14 +238,14 @@ def items_of(pack: bytes, index: Index) -> Iterator[Item]:
                 except zlib.error as error:
                     raise DamagedError("its inputs are damaged") from error
                 if len(data) < size:
-                    raise DamagedError("it is cut off")
+                    raise DamagedError("it is truncated")
                 if hashlib.sha256(data).hexdigest() != name:
                     damaged += 1
                     continue
             said = {ledger: letters[at] for ledger, letters in part.verdicts.items()}
             yield Item(key, name, data, part.times[at], said)
     if damaged:
-        raise DamagedError(f"{damaged} of its inputs are not what their names say")
+        raise DamagedError(f"{damaged} of its inputs do not match their hashes")
 
 
 class _Stream:

@@ -13,7 +13,7 @@ from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
-POSSIBLE = "a place is a folder, or s3://BUCKET/PREFIX"
+POSSIBLE = "a corpus remote must be a folder or s3://BUCKET/PREFIX"
 
 
 class Place(Protocol):
@@ -97,8 +97,10 @@ def open_place(text: str) -> Place:
     if text.startswith(SCHEME):
         return Bucket(text)
     if not text or "\0" in text or re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", text):
-        raise FarmError(f"{text!r} is no place for a corpus: {POSSIBLE}")
+        raise FarmError(f"{text!r} is not valid: {POSSIBLE}")
     path = pathlib.Path(text).expanduser()
     if (path / "corpus").is_dir():
-        raise FarmError(f"{text} is a home, not a place for packs: fuzz corpus merge {text}")
+        raise FarmError(
+            f"{text} is a state directory, not a corpus remote: use `fuzz corpus merge {text}`"
+        )
     return Folder(path)

@@ -109,7 +109,7 @@ class Holdings:
     def read(self, name: str) -> bytes:
         """Return a pack. Raise DamagedError if it is too large, and GoneError if it is missing."""
         if self.packs[name] > MOST_BYTES:
-            raise DamagedError("it is too large for a pack")
+            raise DamagedError("it exceeds the maximum size of a pack")
         return self.place.read(f"{name}{PACK}")
 
     def add(self, pack: bytes, index: Index) -> str:

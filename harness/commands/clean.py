@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.durations import DAYS
 from fuzzfarm.harness.home import DEFAULT, Home, default_root, find_home
 from fuzzfarm.targets.support.errors import FarmError
@@ -18,7 +19,10 @@ from fuzzfarm.targets.support.errors import FarmError
 if TYPE_CHECKING:
     from fuzzfarm.harness.cleaning.removing import Item
 
-OLDER = "Remove runs and environments last used this long ago: 7d, 12h, or 0 for all."
+OLDER = (
+    "Remove runs and environments that have not been used for TIME, e.g. 7d or 12h. Use 0 to "
+    "remove them regardless of age."
+)
 KEEP = "Keep the N latest runs, however old they are."
 NOUNS: Final = {
     "run": "run",
@@ -36,8 +40,8 @@ NOUNS: Final = {
     "--keep", type=click.IntRange(min=0), default=1, show_default=True, metavar="N", help=KEEP
 )
 @click.option("--dry-run", is_flag=True, help="List what would be removed, and remove nothing.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(
     older_than: float, keep: int, dry_run: bool, home: pathlib.Path | None, as_json: bool
 ) -> None:
@@ -50,7 +54,9 @@ def command(
     from fuzzfarm.harness.cleaning.removing import clean
 
     if not 0 <= older_than < float("inf"):
-        raise FarmError(f"--older-than {older_than:g}: give a time from 0 up, e.g. --older-than 7d")
+        raise FarmError(
+            f"--older-than {older_than:g}: give a duration of 0 or more, e.g. --older-than 7d"
+        )
     store = _home(home)
     for folder in (store.runs, store.envs) if store else ():
         if folder.is_symlink():
@@ -67,14 +73,19 @@ def command(
         click.echo("\n".join(_lines(items, dry_run)))
     if failed := [item.path for item in items if item.failed]:
         more = f" and {len(failed) - 1} more" if failed[1:] else ""
-        raise FarmError(f"{failed[0]}{more} could not be removed: check owner and permissions")
+        raise FarmError(
+            f"{failed[0]}{more} could not be removed: check the owner and the permissions"
+        )
 
 
 def _home(given: pathlib.Path | None) -> Home | None:
     """Return the state directory, or None if none was specified and the default is absent."""
     root = given or default_root()
     if given is None and root == pathlib.Path(DEFAULT) and not os.path.lexists(root):
-        click.echo(f"there is no {DEFAULT} here: cleaning only what all projects share", err=True)
+        click.echo(
+            f"there is no {DEFAULT} here: cleaning only the shared cache and temporary folders",
+            err=True,
+        )
         return None
     return find_home(root)
 

@@ -11,7 +11,7 @@ import shlex
 import click
 
 from fuzzfarm.harness import completion, line_coverage
-from fuzzfarm.harness.commands.run import PYTEST
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
+HTML = "Write the HTML report to DIR (default: under coverage/ in the state directory)."
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
@@ -33,10 +34,10 @@ MOST_LETTERS = 120
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=PYTEST)
-@click.option("--html", type=pathlib.Path, help="Folder of pages (default <home>/coverage/...).")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=help_texts.PYTEST)
+@click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @no_sandbox
 def command(
     selections: tuple[str, ...],
@@ -70,11 +71,13 @@ def command(
     if not inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
     if lost:
-        click.echo(f"{lost} batches ended their process, and count for nothing", err=True)
+        click.echo(
+            f"{lost} batches of inputs crashed or timed out, so their coverage is missing", err=True
+        )
     if not files:
         raise FarmError(
-            f"no line of {', '.join(selections)} was reached by {inputs} inputs: code that is not "
-            "Python is not seen"
+            f"{inputs} inputs covered no line of {', '.join(selections)}: only Python code can be "
+            "measured"
         )
     _show(files, total, pages, as_json)
     return 0
@@ -120,7 +123,7 @@ def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) ->
     for name, part in rows:
         lines = _share(part.lines, part.all_lines)
         click.echo(f"{name:{width}}  {lines}  {_share(part.branches, part.all_branches)}")
-    click.echo(f"pages: {pages / 'index.html'}")
+    click.echo(f"HTML report: {pages / 'index.html'}")
 
 
 def _share(some: int, all_: int) -> str:

@@ -7,10 +7,12 @@ import pathlib
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
+
 
 @click.command("doctor")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 @click.pass_context
 def command(context: click.Context, home: pathlib.Path | None, as_json: bool) -> None:
     """Check that this machine has everything a run needs.

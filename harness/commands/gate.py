@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
@@ -37,9 +38,19 @@ EXECUTIONS: Final = 20_000
 LIMIT_MINUTES: Final = 60.0
 SEED: Final = 1
 """The fixed random seed of the gate, so that anyone with the same files can reproduce a result."""
-BASE = "Commit to compare with (default: the pull request's target, origin/HEAD, or HEAD~1)."
-LIMIT = "Ends with 3, and no verdict, after so long (default 60)."
-COUNT = "Executions of each check, beyond stored inputs; a Hypothesis test case counts as ten."
+BASE = (
+    "Find the changed files by comparing with the commit REV (default: the target branch of the "
+    "pull request, or else origin/HEAD, or else HEAD~1)."
+)
+LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
+HOME = (
+    "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
+    "else .fuzz)."
+)
+COUNT = (
+    "Run N executions of each check, in addition to its seeds and corpus. A Hypothesis test case "
+    "counts as ten executions."
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -69,10 +80,10 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
     "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
 )
 @click.option("--minutes", type=MINUTES, help=LIMIT)
-@click.option("--jobs", "parallel", type=int, help="Workers at a time (default: cores).")
-@click.option("--home", type=pathlib.Path, help="Whose corpus and crashes are known.")
-@click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
-@click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
+@click.option("--jobs", "parallel", type=int, metavar="N", help=help_texts.JOBS)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
+@click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @no_sandbox
 @summarized(_sinks)
 def command(**given: Any) -> int:
@@ -119,11 +130,11 @@ def _limit_s(asked: _Asked) -> float:
     """Return the gate's time limit in seconds. Raise FarmError if an option is out of range."""
     for name, number in (("--executions", asked.executions), ("--jobs", asked.parallel)):
         if number is not None and number < 1:
-            raise FarmError(f"{name} {number}: give a number from 1 up")
+            raise FarmError(f"{name} {number}: give a number of 1 or more")
     limit_s = 60 * (LIMIT_MINUTES if asked.minutes is None else asked.minutes)
     if not 0 < limit_s < float("inf"):
         told = asked.minutes.text if isinstance(asked.minutes, Typed) else asked.minutes
-        raise FarmError(f"--minutes {told}: give a time above 0, e.g. --minutes 30")
+        raise FarmError(f"--minutes {told}: give a duration above 0, e.g. --minutes 30")
     return limit_s
 
 

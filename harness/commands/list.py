@@ -8,14 +8,15 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.targets.discovery.registry import Found, Registry
 
 
 @click.command("list")
 @click.argument(
-    "selections", nargs=-1, metavar="[SELECTION]...", shell_complete=completion.selections
+    "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(selections: tuple[str, ...], as_json: bool) -> None:
     """List the available targets, checks and subjects.
 
@@ -101,9 +102,9 @@ def _text(target: dict[str, Any]) -> str:
 
 def _version(subject: dict[str, Any]) -> str:
     if subject["selected"] != subject["name"]:
-        return "yours"
+        return "provided by you"
     if subject["missing"]:
         return f"missing {', '.join(subject['missing'])}"
     if subject["package"] is None:
-        return "in the target"
+        return "no package needed"
     return f"{subject['package']} {subject['version'] or 'missing'}"

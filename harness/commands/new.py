@@ -14,7 +14,7 @@ import click
     default="fuzz_targets",
     show_default=True,
     metavar="DIR",
-    help="Folder of your targets, below the one with your pyproject.toml.",
+    help="Create the target in the package DIR, relative to your pyproject.toml.",
 )
 def command(name: str, package: str) -> None:
     """Generate a working sample target in your project.
@@ -37,8 +37,8 @@ def command(name: str, package: str) -> None:
     if line is None:
         selection.select([name], registry.discover(here))  # raises if the target is not found
     else:
-        click.echo(f"write into [tool.fuzzfarm] of {file}:\n\n    {line}\n", err=True)
+        click.echo(f"put this line in [tool.fuzzfarm] of {file}:\n\n    {line}\n", err=True)
     click.echo(
-        "put your own code in place of sample.py, then in subjects.py and parse.py", err=True
+        "replace sample.py with your own code, then adapt subjects.py and parse.py", err=True
     )
     click.echo(f"fuzz run {name}")

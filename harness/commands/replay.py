@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
@@ -22,14 +23,16 @@ from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
+TIMES = "Replay N times, each time in a new process."
+
 
 @click.command("replay")
 @click.argument("what", metavar="CRASH-ID|FILE", shell_complete=completion.crashes)
 @click.argument("selection", required=False, shell_complete=completion.selections)
-@click.option("--times", type=int, default=1, show_default=True, help="Clean processes, in turn.")
-@click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help="Pin beside it.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--times", type=int, default=1, show_default=True, metavar="N", help=TIMES)
+@click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @no_sandbox
 def command(
     what: str,
@@ -48,7 +51,7 @@ def command(
     If the input fails, prints the stack trace and exits with code 1. Otherwise exits with code 0.
     """
     if times < 1:
-        raise FarmError(f"--times {times}: give a number from 1 up")
+        raise FarmError(f"--times {times}: give a number of 1 or more")
     store = open_home(home or default_root())
     registry = discover()
     case = _case(store, what, selection, registry)
@@ -93,25 +96,31 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
     if file.is_file():
         if selection is None:
             raise FarmError(
-                f"{what} is a file: say what to run it on: fuzz replay {what} resp:parse"
+                f"{what} is a file, so it needs a selection to run on, e.g. fuzz replay {what} "
+                "resp:parse"
             )
         try:
             if (size := file.stat().st_size) > LARGEST_BYTES:
                 raise FarmError(
-                    f"{what} has {size:,} bytes, an input at most {LARGEST_BYTES >> 20} MiB: "
-                    "name the input itself, or cut it with head -c"
+                    f"{what} has {size:,} bytes, but the limit for an input is "
+                    f"{LARGEST_BYTES >> 20} MiB: check the file name, or shorten the file with "
+                    "head -c"
                 )
             return Case(file.read_bytes(), selection)
         except OSError as error:
-            raise FarmError(f"{what}: {error.strerror}; name a crash id or a file") from error
+            raise FarmError(
+                f"{what}: {error.strerror}; name a crash ID or a readable file"
+            ) from error
     return replay_cases.of_crash(crashes.load(store, what), registry, selection)
 
 
 def _tell(job: Job, case: Case, outcome: Outcome) -> None:
     name = f"{job.name} with {len(case.data)} bytes"
     if case.found_on not in ("", job.subject_version):
-        here = f"{job.subject_version}, which is installed"
-        click.echo(f"found on {case.found_on}, which no index has; replayed on {here}")
+        click.echo(
+            f"found on version {case.found_on}, which is not on a package index; "
+            f"replayed on the installed version {job.subject_version}"
+        )
     if outcome.failure is None:
         click.echo(f"{name}: did not fail")
         return
@@ -120,7 +129,11 @@ def _tell(job: Job, case: Case, outcome: Outcome) -> None:
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = outcome.fingerprint == case.fingerprint
-        click.echo("fails the same way as stored" if same else "fails in ANOTHER way than stored")
+        click.echo(
+            "this failure matches the stored crash"
+            if same
+            else "this failure DIFFERS from the stored crash"
+        )
 
 
 def _own(job: Job) -> tuple[str, ...]:

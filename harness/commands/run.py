@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
@@ -21,35 +22,48 @@ from fuzzfarm.harness.runs.planning import planned
 from fuzzfarm.harness.runs.request import CRASH_KINDS, RunRequest
 from fuzzfarm.targets.support.errors import FarmError
 
-ENGINE = "Instead of the usual one; choices also draws inputs of bytes by their strategy."
-EXECUTIONS = "Each check ends after so many; without a budget beside it, only then."
-FAIL = "Ends with 1 for these crashes, of new, regressed and known; or never: nothing."
-SCALE = "Size of the scenarios of suites, such as kv:stress."
-YES = "A server that you started may be written to."
-PYTEST = "Your Hypothesis tests: a path, PATH::NAME, options of pytest behind it."
+ENGINE = (
+    "Use this engine instead of each check's default. atheris mutates bytes. choices mutates "
+    "Hypothesis test cases, and can also generate bytes from a check's strategy."
+)
+EXECUTIONS = "Stop each check after N executions. The default one-minute limit then does not apply."
+FAIL = (
+    "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed or known. "
+    "Use 'nothing' to ignore all crashes."
+)
+SCALE = "Multiply the size of suite scenarios, such as those of kv:stress, by this factor."
+YES = "Allow the run to write to a server that you started yourself."
+MINUTES_HELP = (
+    "Stop the run after this many minutes (default: 1). Durations such as 90s or 1h30m also work."
+)
+SECONDS_HELP = "Stop the run after this many seconds. Use this instead of --minutes."
+SEED = "Set the random seed to an integer, or to any text such as a commit hash (default: random)."
+SEEDS = "Also use the files in DIR as seed inputs. Can be repeated."
+FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
+METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
 @click.command("run")
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--pytest", multiple=True, metavar="PATH", help=PYTEST)
-@click.option("--minutes", type=MINUTES, help="Budget of the whole run (default 1).")
-@click.option("--seconds", type=SECONDS, help="The budget in seconds.")
+@click.option("--pytest", multiple=True, metavar="PATH", help=help_texts.PYTEST)
+@click.option("--minutes", type=MINUTES, help=MINUTES_HELP)
+@click.option("--seconds", type=SECONDS, help=SECONDS_HELP)
 @click.option("--executions", type=int, metavar="N", help=EXECUTIONS)
 @click.option("--scale", type=float, default=1.0, show_default=True, help=SCALE)
-@click.option("--jobs", type=int, help="Workers at a time (default: cores).")
+@click.option("--jobs", type=int, metavar="N", help=help_texts.JOBS)
 @click.option("--engine", type=click.Choice(["atheris", "choices"]), help=ENGINE)
-@click.option("--seed", help="A whole number, or any text such as a commit hash.")
-@click.option("--fault", metavar="NAME", help="Plant this bug in the reference subject.")
-@click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help="Pin beside it.")
-@click.option("--seeds", multiple=True, type=pathlib.Path, help="Folder of further seed inputs.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--seed", metavar="SEED", help=SEED)
+@click.option("--fault", metavar="NAME", help=FAULT)
+@click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
+@click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
-@click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
-@click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
+@click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
-@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+@click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
 @sandbox_argument
 @summarized(sinks)
 def command(
@@ -95,7 +109,7 @@ def _kinds(text: str) -> tuple[str, ...]:
         return ()
     if not kinds or set(kinds) - set(CRASH_KINDS):
         raise FarmError(
-            f"--fail-on {text!r}: give kinds of crashes, e.g. --fail-on new,regressed; there are "
-            f"{', '.join(CRASH_KINDS)}, and nothing"
+            f"--fail-on {text!r}: give a comma-separated list of {', '.join(CRASH_KINDS)}, or the "
+            "word 'nothing', e.g. --fail-on new,regressed"
         )
     return kinds

@@ -6,7 +6,7 @@ import click
 
 from fuzzfarm.harness.jobs import confinement
 
-HELP = "Let the code under test change any file and use the network."
+HELP = "Disable the sandbox, so that the code under test can change any file and use the network."
 
 
 def _apply(context: click.Context, _option: click.Parameter, disabled: bool) -> None:

@@ -79,7 +79,7 @@ def choose(
 def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
     """Group the changed files by kind."""
     if changes.unknown:
-        return Changed(changes.root, for_all="nothing tells what changed")
+        return Changed(changes.root, for_all="the changed files could not be determined")
     code: list[pathlib.Path] = []
     data: list[pathlib.Path] = []
     owned: dict[str, tuple[pathlib.Path, ...]] = {}
@@ -92,13 +92,13 @@ def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
         if owners or kind is Kind.NOTHING:
             continue
         if _is_harness(real):
-            for_all.append(f"{_shown(path)} changed, which is part of the farm itself")
+            for_all.append(f"{_shown(path)} changed, which is part of fuzzfarm itself")
         elif kind is Kind.ALL:
-            for_all.append(f"{_shown(path)} changed, on which everything may depend")
+            for_all.append(f"{_shown(path)} changed, which may affect every target")
         elif kind is Kind.CODE:
             code.append(path)
         elif kind is Kind.DATA and not any(_packages(changes.root, path)):
-            for_all.append(f"{_shown(path)} changed, and nothing tells who reads it")
+            for_all.append(f"{_shown(path)} changed, and any target may read it")
         else:
             data.append(path)
     count, why = len(changes.files), for_all[0] if for_all else ""
@@ -121,7 +121,7 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
         return Choice(name, runs=False, why="nothing changed")
     own = changed.owned.get(group[0].found.name, ())
     if own:
-        return Choice(name, runs=True, why=f"{_listed(own)} changed, which is its own data")
+        return Choice(name, runs=True, why=f"its own data changed: {_listed(own)}")
     if changed.code or changed.data:
         modules = {*_modules(group), *(name for top in _WORKERS for name in project.below(top))}
         reach = project.reach(modules, _tests(group, project))
@@ -134,9 +134,11 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
         if touching:
             return Choice(name, runs=True, why=f"it uses {_listed(touching)}, which changed")
         if reach.hidden and changed.code:
-            why = f"{reach.hidden} may import anything, and {_listed(changed.code)} changed"
+            why = f"{_listed(changed.code)} changed, and {reach.hidden} may import any module"
             return Choice(name, runs=True, why=why)
-    files = "the changed file" if changed.count == 1 else f"any of {changed.count} changed files"
+    files = (
+        "the changed file" if changed.count == 1 else f"any of the {changed.count} changed files"
+    )
     return Choice(name, runs=False, why=f"it does not use {files}")
 
 

@@ -43,8 +43,8 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
         root = pathlib.Path(_git(start, "rev-parse", "--show-toplevel").rstrip("\n"))
     except _GitError as error:
         if base is not None:
-            raise FarmError(f"--base {base}: {start} is in no git repository: {error}") from None
-        return Changes(start, "nothing", unknown=f"there is no git repository to ask: {error}")
+            raise FarmError(f"--base {base}: {start} is not in a git repository: {error}") from None
+        return Changes(start, "nothing", unknown=f"no git repository was found: {error}")
     name, revision = _base(root, base, variables)
     try:
         shallow = _git(root, "rev-parse", "--is-shallow-repository").strip() == "true"
@@ -54,7 +54,7 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
     except _GitError:
         if base is not None and not shallow:
             raise FarmError(
-                f"--base {base}: this repository has no such commit, or none in common with it: "
+                f"--base {base}: this commit does not exist here, or shares no history with HEAD: "
                 "name a branch, a tag or a commit, e.g. --base origin/main"
             ) from None
         return Changes(root, name, unknown=_absent(name, shallow))
@@ -80,7 +80,7 @@ def _base(
     for name, revision in (("origin/HEAD", "refs/remotes/origin/HEAD"), ("HEAD~1", "HEAD~1")):
         if _has(root, revision):
             return name, revision
-    return "the commit before", None
+    return "the previous commit", None
 
 
 def _has(root: pathlib.Path, revision: str) -> bool:
@@ -111,5 +111,7 @@ def _git(folder: pathlib.Path, *arguments: str) -> str:
         raise _GitError(f"git cannot be run: {error}") from error
     if ended.returncode:
         lines = os.fsdecode(ended.stderr).strip().splitlines()
-        raise _GitError(lines[-1] if lines else f"git {arguments[0]} ended with {ended.returncode}")
+        raise _GitError(
+            lines[-1] if lines else f"git {arguments[0]} exited with code {ended.returncode}"
+        )
     return os.fsdecode(ended.stdout)

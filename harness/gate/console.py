@@ -25,8 +25,8 @@ from fuzzfarm.harness.runs.summary import (
 )
 
 _ENDS: Final = {
-    "interrupted": "no verdict: it was interrupted",
-    "late": "no verdict: it took too long, so something hangs or the limit is too low",
+    "interrupted": "no verdict: the gate was interrupted",
+    "late": "no verdict: the time limit was reached; look for a hang, or raise --minutes",
     "full": "no verdict: the disk is full",
 }
 
@@ -45,9 +45,9 @@ class GateConsole:
             case Compared() as compared:
                 print(_compared(compared), flush=True)
             case TargetChosen(target=target, runs=runs, why=why):
-                print(f"{target}: {'runs' if runs else 'does not run'}: {why}", flush=True)
+                print(f"{target}: {'running' if runs else 'not fuzzed'}, because {why}", flush=True)
             case WorkerDied(cause=cause):
-                _aside(f"{job}: its process ended ({cause}); it goes on in another one")
+                _aside(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
                 _aside(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
@@ -60,7 +60,7 @@ class GateConsole:
     def _end(self, run: RunFinished) -> None:
         heard = self._heard
         for crash in run.flaky_crashes:
-            _aside(f"does not repeat, and fails nothing: {crash_line(heard.found[crash])}")
+            _aside(f"flaky, so it does not fail the gate: {crash_line(heard.found[crash])}")
         for line in crashes(heard, run._replace(flaky_crashes=())):
             print(line)
         for line in blocked_attempts(heard):
@@ -75,21 +75,23 @@ class GateConsole:
 
 def _compared(compared: Compared) -> str:
     if compared.unknown:
-        return f"compared with {compared.base}: all targets run, as {compared.unknown}"
+        return f"all targets run, because {compared.unknown}"
     return f"compared with {compared.base}: {counted(len(compared.files), 'changed file')}"
 
 
 def _verdict(run: RunFinished) -> str:
     new, back = len(run.new_crashes), len(run.regressed_crashes)
     told = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
-    told += f", {back} of them back" if back else ""
+    told += f", {back} of them regressed" if back else ""
     if run.exit_code == 1:
         return f"failed: {told}"
     if run.exit_code == 0:
         return f"passed: {told}"
     if run.exit_code == INTERRUPTED:
         return _ENDS["interrupted"]
-    return _ENDS.get(run.reason, "no verdict: not all could run")
+    return _ENDS.get(
+        run.reason, "no verdict: some checks could not run or did not test their subject"
+    )
 
 
 def _aside(text: str) -> None:

@@ -38,8 +38,8 @@ def working_home(home: Home) -> Iterator[Home]:
     try:
         if not locks.acquire(lock, 0.0):
             raise FarmError(
-                f"another fuzz gate works on {home.root}: wait for {locks.holder(lock)} to end, "
-                "or give this gate a home of its own with --home DIR"
+                f"another fuzz gate is using {home.root}: wait for {locks.holder(lock)} to end, "
+                "or choose another state directory with --home DIR"
             )
         # Do this under the lock, because another gate may be removing these folders.
         own = open_home(root)

@@ -71,7 +71,7 @@ def _settle(
     roots = [root for root in (source / "src", source) if root.is_dir()]
     root = next((root for root in roots if all(_holds(root, top) for top in tops)), None)
     if root is None:
-        raise MissingError(f"it holds no module {' and no '.join(tops)}")
+        raise MissingError(f"the source folder lacks the subject's modules: {', '.join(tops)}")
     copy = site_packages / _COPY
     shutil.copytree(root, copy, symlinks=True, ignore=shutil.ignore_patterns(".git"))
     # The path is relative to site-packages, because the environment is moved later. The file name

@@ -184,8 +184,8 @@ def _pins(subject: Subject, version: str | None) -> tuple[str, ...]:
             fits = version is not None and SpecifierSet(span).contains(version, prereleases=True)
         except InvalidSpecifier as error:
             raise FarmError(
-                f"pins of subject {subject.summary!r}: {span!r} is no version range: "
-                "write e.g. '<5'"
+                f"pins of subject {subject.summary!r}: {span!r} is not a version range: write "
+                "e.g. '<5'"
             ) from error
         if fits:
             pins.extend(pinned)
@@ -285,8 +285,8 @@ def _must_be_wanted(recipe: Recipe, version: str | None) -> None:
                 version or "", prereleases=True
             ):
                 raise MissingError(
-                    f"asked for {text}, and uv installed {version}: look for settings of uv in its "
-                    "configuration file or variables that override versions"
+                    f"asked for {text}, but uv installed {version}: check uv's configuration file "
+                    "and environment variables for version overrides"
                 )
 
 
@@ -326,13 +326,13 @@ def _run(command: list[str], timeout_s: float, wanted: list[str]) -> None:
         if not isinstance(error, subprocess.TimeoutExpired):
             raise
         raise MissingError(
-            f"cannot install {asked}: uv was not ready after {timeout_s:.0f} s: "
-            "try again, or select another version"
+            f"cannot install {asked}: uv did not finish within {timeout_s:.0f} s: try again, or "
+            "select another version"
         ) from None
     if process.returncode != 0:
         raise MissingError(
-            f"cannot install {asked}: {essence(stderr)}: select a released version that "
-            "runs on this Python, or add what it needs with --with REQUIREMENT"
+            f"cannot install {asked}: {essence(stderr)}: select a released version that runs on "
+            "this Python, or add missing dependencies with --with REQUIREMENT"
         )
 
 

@@ -207,7 +207,7 @@ class ForkReplayer(Replayer):
         first = self._death_within_limit
         if first is None or (outcome.failure is not None and outcome.failure.type == first.type):
             return outcome
-        text = f"{first.text}\nWith more memory than the limit it does not end like this.\n"
+        text = f"{first.text}\nThis crash does not occur without the memory limit.\n"
         failure = dataclasses.replace(first, kind="memory", text=text)
         return Outcome(failure, fingerprint(failure, self._own))
 
@@ -216,7 +216,7 @@ class ForkReplayer(Replayer):
             case Refused(message=text, exit_code=code):
                 self._outcome = Outcome(refused=text, exit_code=code)
             case Broke(text=text):
-                raise RuntimeError(f"the replay process broke:\n{text}")
+                raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
                 self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
                 self._nudges = [*_NUDGES]

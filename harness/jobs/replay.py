@@ -85,7 +85,7 @@ class Replayer(abc.ABC):
         if outcome.refused is not None:
             kind = MissingError if outcome.exit_code == MissingError.exit_code else FarmError
             is_given = self._job.selected.subject.argument
-            looked = f"; it was looked for from {pathlib.Path.cwd()}" if is_given else ""
+            looked = f"; the working directory was {pathlib.Path.cwd()}" if is_given else ""
             raise kind(f"{outcome.refused}{looked}")
         return outcome
 

@@ -59,8 +59,9 @@ def target_of(crash: Crash, registry: Registry) -> Found:
     """Return the target of a crash. Raise FarmError if that target is not available here."""
     if crash.target not in registry.found:
         raise FarmError(
-            f"{crash.id} is of target {crash.target!r}, which is not known here: go to the project "
-            f"that has it; `fuzz list` shows {', '.join(sorted(registry.found))}"
+            f"{crash.id} belongs to the target {crash.target!r}, which is not available here: run "
+            "this in the project that defines it; the available targets are "
+            f"{', '.join(sorted(registry.found))}"
         )
     return registry.found[crash.target]
 
@@ -70,7 +71,7 @@ def job_of(case: Case, registry: Registry, home: Home) -> Job:
     jobs, _ = make_jobs([case.selection], registry, home, case.requirements, 1)
     if len(jobs) != 1:
         names = ", ".join(job.name for job in jobs)
-        raise FarmError(f"{case.selection} means {names}: name one of them")
+        raise FarmError(f"{case.selection} matches {names}: name one of them")
     return jobs[0]
 
 

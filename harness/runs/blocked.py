@@ -45,8 +45,8 @@ def doubt(found: CrashFound) -> str:
     if _DENIED.search(found.title) is None:
         return ""
     return (
-        f"{found.crash} may come from the sandbox, which cannot report what native code is denied; "
-        f"if so, allow the path under [{TABLE}]"
+        f"{found.crash} may be caused by the sandbox, which cannot report the operations that it "
+        f"denies to native code; if so, allow the path under [{TABLE}]"
     )
 
 

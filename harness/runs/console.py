@@ -122,7 +122,7 @@ class Console:
         if count <= DEATHS_SHOWN:
             self._line(f"{job}: worker {died.pid} ended ({died.cause}); restarted")
         elif count == DEATHS_SHOWN + 1:
-            self._line(f"{job}: further deaths of its workers are only counted")
+            self._line(f"{job}: further worker crashes are counted but not printed")
 
     def _plain(self, job: str, progress: Progress) -> None:
         now_s = time.monotonic()
@@ -154,8 +154,8 @@ class Console:
         shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")
         enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
         return (
-            f"{len(idle)} of {len(self._jobs)} jobs had no turn: {shown}; "
-            f"all need about {enough_s:.0f} s"
+            f"{len(idle)} of {len(self._jobs)} jobs did not start in time: {shown}; running all "
+            f"of them takes about {enough_s:.0f} s"
         )
 
 

@@ -225,13 +225,13 @@ class Corpus:
                 return Unfit(too_big(status.st_size, self._max_size_bytes))
             data = path.read_bytes()
         except FileNotFoundError:
-            return Unfit("it links to nothing") if path.is_symlink() else None
+            return Unfit("it is a broken symbolic link") if path.is_symlink() else None
         except OSError as error:
             return Unfit(f"unreadable: {error.strerror}")
         if _fits(path.name, data):
             return data
         old = status.st_mtime < max(self._prepared_s, time.time() - SETTLED_S)
-        return Unfit("its content does not fit its name", settled=old)
+        return Unfit("its content does not match the hash in its name", settled=old)
 
     def _put_aside(self, path: pathlib.Path, why: str) -> str:
         place = self._set_aside / path.name
@@ -243,8 +243,8 @@ class Corpus:
                 place = self._set_aside / f"{path.name}.{number}"
             path.rename(place)
         except OSError as error:
-            return f"corpus file {path}: {why}; it could not be set aside: {error.strerror}"
-        return f"corpus file {path}: {why}; set aside as {place}"
+            return f"corpus file {path}: {why}; it could not be moved aside: {error.strerror}"
+        return f"corpus file {path}: {why}; moved to {place}"
 
 
 def _fits(name: str, data: bytes) -> bool:

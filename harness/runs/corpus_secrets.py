@@ -30,7 +30,7 @@ def screened(corpus: Corpus, adopted: Adopted) -> Adopted:
                 (corpus.folder / sha256).unlink()
     problems = (
         f"inputs that contain the value of {name} are not kept in the corpus: unset the variable, "
-        f"or add it to `ignore` in [{TABLE}] if it is no secret"
+        f"or add it to `ignore` in [{TABLE}] if it is not a secret"
         for name in sorted(set(removed.values()))
     )
     kept = tuple(item for item in adopted.kept if item[0] not in removed)

@@ -111,9 +111,9 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     inputs = input_sequences.split(crash.example.shown)
     if crash.kind == "leak" and (len(inputs) > 1 or not is_bytes):
         what = "input" if is_bytes else "test case"
-        return (f"{len(inputs)} {what}{'' if len(inputs) == 1 else 's'}, run again and again",)
+        return (f"{len(inputs)} {what}{'' if len(inputs) == 1 else 's'}, run repeatedly",)
     if is_bytes:
-        return (preview(inputs[-1]) + (", run again and again" if crash.kind == "leak" else ""),)
+        return (preview(inputs[-1]) + (", run repeatedly" if crash.kind == "leak" else ""),)
     program, _, rest = crash.example.failure.text.partition("\n\n")
     lines = [line for line in program.splitlines() if rest and not line.startswith("# at ")]
     return tuple(line.rstrip()[: 2 * MOST_LETTERS] for line in lines[-MOST_LINES:])
@@ -173,4 +173,4 @@ def _attribution(found: CrashTold) -> str:
         return f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
     if found.kind in ("hang", "memory", "leak"):
         return f"found in {found.whose}"
-    return f"a bug of {found.whose}: your installation is fine"
+    return f"a bug in {found.whose}, not a problem with your installation"

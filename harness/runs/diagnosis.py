@@ -145,7 +145,7 @@ class Diagnosis:
     def _result(self) -> bool | None:
         """Return whether the experiment went as expected, or None while it is running."""
         replayer, experiment = self._replayer, self._experiment
-        assert replayer is not None, "a diagnosis that is over is not polled"
+        assert replayer is not None, "a finished diagnosis must not be polled"
         if self._data is None:
             loaded = replayer.poll_loaded()
             return None if loaded is None else loaded == experiment.passes

@@ -168,8 +168,8 @@ class Findings:
                 if old.id not in kept:
                     self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
         damaged = [one for one in stored if not isinstance(one, Crash)]
-        more = f"; `triage list{self._suffix}` names {len(damaged) - 1} more" if damaged[1:] else ""
-        return [Noticed(f"{first}; it stays as it is{more}") for first in damaged[:1]]
+        more = f"; `triage list{self._suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
+        return [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
 
     def count(self, job: Job, counts: dict[str, int]) -> None:
         """Count further occurrences of fingerprints that were already reported."""
@@ -310,6 +310,7 @@ class Findings:
 def _no_more(job: Job, accepted: Accepted) -> str:
     version = f" {job.subject_version}" if job.subject_version else ""
     return (
-        f"{accepted.crash} ({accepted.title}) does not happen any more in {job.package}{version}; "
-        f"it was accepted: {accepted.reason}; `triage accept {accepted.crash} --undo` ends that"
+        f"{accepted.crash} ({accepted.title}) no longer reproduces in {job.package}{version}; it "
+        f"was accepted: {accepted.reason}; withdraw that with `triage accept {accepted.crash} "
+        "--undo`"
     )

@@ -57,10 +57,12 @@ def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
     if facts.executions:
         return
     if facts.has_work:
-        cause = f"nothing was tried: not ready after {facts.waited_s:.0f} s"
+        cause = f"no input was run: the worker was still starting after {facts.waited_s:.0f} s"
         yield JobNotTested("idle", cause, "give it more time")
     else:
-        yield JobNotTested("idle", "nothing was tried: none of it can run", "see the reasons above")
+        yield JobNotTested(
+            "idle", "no input was run: none of its tests can run", "see the reasons above"
+        )
 
 
 def _has_idle_tests(facts: Facts) -> Iterator[JobNotTested]:
@@ -72,7 +74,7 @@ def _has_idle_tests(facts: Facts) -> Iterator[JobNotTested]:
 
 def _was_blocked(facts: Facts) -> Iterator[JobNotTested]:
     if 2 * facts.blocked > facts.executions:
-        fix = f"allow what it needs under [{TABLE}]"
+        fix = f"allow the access that it needs under [{TABLE}]"
         yield JobNotTested("blocked", "the sandbox ended most executions", fix)
 
 
@@ -98,8 +100,8 @@ def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
     count, title = facts.unconfirmed
     if count >= MIN_FAILURES and 2 * count > facts.executions:
         cause = (
-            f"{count:,} of {facts.executions:,} executions failed in a way that no clean process "
-            f"shows ({title})"
+            f"{count:,} of {facts.executions:,} executions had a failure that does not reproduce "
+            f"in a clean process ({title})"
         )
         fix = "look for state that one execution leaves for the next, and reset it in the check"
         yield JobNotTested("unconfirmed", cause, fix)

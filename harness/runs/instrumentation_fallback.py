@@ -49,7 +49,7 @@ class Remedies:
 
     def refuse(self, running: Running) -> Iterator[JobRefused]:
         """Yield the event for a job that cannot run, unless the cause must be diagnosed first."""
-        assert running.refused is not None, "only a refused job is announced"
+        assert running.refused is not None, "the job must have an error to report"
         if running.is_suspicious and self._trials.add_refusal(running.job, running.refused[0]):
             self._refused.append(running)
         else:
@@ -109,7 +109,10 @@ class Remedies:
                     yield Noticed(f"inputs that reach {limit} only when instrumented are ignored")
                 return
             self._for_limits[check] += len(result.names)
-        reason = f"{_described(failure)} only when this code was instrumented; it gives no coverage"
+        reason = (
+            f"{_described(failure)} only when this code was instrumented, so it runs without "
+            "coverage"
+        )
         for kind in ("module", "function"):
             names = (name for name in result.names if (":" in name) == (kind == "function"))
             if event := self._omissions.add(kind, [n.replace(":", ".") for n in names], reason):
@@ -151,5 +154,5 @@ def _described(failure: Failure) -> str:
     return {
         LOAD: "the import failed",
         SETUP: "the setup of a test failed",
-        "death": f"the worker died ({failure.type})",
+        "death": f"the worker crashed ({failure.type})",
     }.get(failure.kind, f"an input raised {failure.type}")

@@ -39,7 +39,7 @@ class Junit:
                 self._crashes.setdefault(job, []).append(found)
             case SuiteTestFinished() as test:
                 case = _case(job, test.test, test.active_s)
-                failures = [f"fails in {len(test.failures)} ways"] if test.failures else []
+                failures = [f"distinct failures: {len(test.failures)}"] if test.failures else []
                 self._add(job, case, failures, test.note, skipped=not test.executions)
             case JobFinished() as end if job not in self._jobs:
                 case = _case(job, job, end.active_s)
@@ -62,7 +62,7 @@ class Junit:
             shown = [f"{one.title}\n{one.replay}" for one in self._crashes.get(job, ())]
             told.text = _safe("\n\n".join([*failures, *shown]))
         elif skipped:
-            ET.SubElement(case, "skipped", message=_safe(note or "had no turn"))
+            ET.SubElement(case, "skipped", message=_safe(note or "did not start in time"))
         if note:
             ET.SubElement(case, "system-out").text = _safe(note)
         self._jobs.setdefault(job, []).append(case)

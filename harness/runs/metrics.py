@@ -12,11 +12,15 @@ from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
 from fuzzfarm.targets.support.errors import FarmError
 
 _OF_JOBS: Final = {
-    "executions": (CounterMetricFamily, "executions", "Inputs that were tried."),
-    "active_s": (CounterMetricFamily, "active_seconds", "Time in which it had a worker."),
-    "edges": (GaugeMetricFamily, "branches", "Branches that were reached."),
-    "features": (GaugeMetricFamily, "features", "Branches with their counts."),
-    "corpus": (GaugeMetricFamily, "corpus_inputs", "Inputs that are kept."),
+    "executions": (CounterMetricFamily, "executions", "Number of inputs executed."),
+    "active_s": (
+        CounterMetricFamily,
+        "active_seconds",
+        "Seconds for which the check's worker ran.",
+    ),
+    "edges": (GaugeMetricFamily, "branches", "Number of branches covered."),
+    "features": (GaugeMetricFamily, "features", "Number of coverage features (branch hit counts)."),
+    "corpus": (GaugeMetricFamily, "corpus_inputs", "Number of inputs in the corpus."),
     "crashes": (GaugeMetricFamily, "crashes", "Distinct crashes in this run."),
     "slowest_s": (GaugeMetricFamily, "slowest_seconds", "CPU time of the slowest execution."),
 }
@@ -43,7 +47,7 @@ class Metrics:
         Their label is `check`, because Prometheus reserves the label `job`.
         """
         jobs = self._jobs.copy()  # another thread receives the events
-        yield GaugeMetricFamily("fuzzfarm_new_crashes", "Crashes not known before.", len(self._new))
+        yield GaugeMetricFamily("fuzzfarm_new_crashes", "Number of new crashes.", len(self._new))
         for field, (kind, name, text) in _OF_JOBS.items():
             family: Any = kind(f"fuzzfarm_{name}", text, labels=["check"])
             for job, event in jobs.items():
@@ -57,4 +61,6 @@ class Metrics:
         try:
             start_http_server(port, "127.0.0.1", registry)
         except OSError as error:
-            raise FarmError(f"--metrics-port {port}: {error.strerror}; choose another") from error
+            raise FarmError(
+                f"--metrics-port {port}: {error.strerror}; choose another port"
+            ) from error

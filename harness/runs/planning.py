@@ -49,7 +49,9 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     seeds = tuple(map(pathlib.Path, request.seeds))
     for folder in seeds:
         if not folder.is_dir():
-            raise FarmError(f"--seeds {folder}: not a folder; name one that holds seed inputs")
+            raise FarmError(
+                f"--seeds {folder}: not a folder; name a folder that contains seed inputs"
+            )
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
@@ -88,9 +90,9 @@ def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str,
         suites = own_tests()
     if not selections and not suites:
         raise FarmError(
-            "nothing is selected, and this project has no targets: name one of the farm's, e.g. "
-            "fuzz run resp, or your own Hypothesis tests: fuzz run tests/test_x.py; fuzz new NAME "
-            "writes a target"
+            "nothing is selected, and this project has no targets: name a built-in target (fuzz "
+            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), or create a target "
+            "with fuzz new NAME"
         )
     return tuple(
         f"pytest:tests@suite://{text}" if text in suites or is_path(text) else text

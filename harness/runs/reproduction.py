@@ -207,7 +207,7 @@ class Trials:
     def _look_back(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
         """Continue the search for earlier inputs, and yield the verdict when it ends."""
         suspect, search = trial.suspect, trial.search
-        assert search is not None, "only such a trial looks back"
+        assert search is not None, "the search for earlier inputs must have started"
         same = outcome is not None and outcome.fingerprint == suspect.fingerprint
         if outcome is not None and same:
             trial.shown = outcome.failure

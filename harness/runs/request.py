@@ -120,21 +120,22 @@ class RunRequest:
     def _check_ranges(self) -> None:
         if not 0 < self.scale <= LARGEST_SCALE:
             raise FarmError(
-                f"--scale {self.scale:g}: give a number above 0, at most {LARGEST_SCALE}"
+                f"--scale {self.scale:g}: give a number above 0 and at most {LARGEST_SCALE}"
             )
         if self.executions is not None and self.executions < 1:
-            raise FarmError(f"--executions {self.executions}: give a number from 1 up")
+            raise FarmError(f"--executions {self.executions}: give a number of 1 or more")
         if self.minutes is not None and self.seconds is not None:
-            raise FarmError("--minutes and --seconds are both given: give one")
+            raise FarmError("--minutes and --seconds cannot be combined: give only one of them")
         if self.budget_s is not None and not LEAST_S <= self.budget_s < float("inf"):
             unit = "seconds" if self.minutes is None else "minutes"
             given = getattr(self, unit)
             typed = getattr(given, "text", given)  # a time from the command line keeps its spelling
             raise FarmError(
-                f"--{unit} {typed}: a budget must be at least {LEAST_S:g} seconds, e.g. --minutes 5"
+                f"--{unit} {typed}: the time budget must be at least {LEAST_S:g} seconds, e.g. "
+                "--minutes 5"
             )
         if self.jobs is not None and self.jobs < 1:
-            raise FarmError(f"--jobs {self.jobs}: give a number of workers from 1 up")
+            raise FarmError(f"--jobs {self.jobs}: give a number of 1 or more")
         if not set(self.fail_on) <= set(CRASH_KINDS):
             raise FarmError(
                 f"run request: fail_on is {reprlib.repr(list(self.fail_on))}: give a list with any "

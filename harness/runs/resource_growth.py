@@ -46,7 +46,7 @@ class Growth:
                 yield (
                     job,
                     (
-                        f"its worker was replaced after growing by {rate}, "
-                        "but no clean process confirmed a leak"
+                        f"the worker was restarted after growing by {rate}, "
+                        "but no leak was confirmed in a clean process"
                     ),
                 )

@@ -16,7 +16,9 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
     if mishap(error):
         return "full" if is_full(error) else "surroundings", error
     if not (folder / NAME).exists():
-        return "surroundings", FarmError(f"{folder} was removed during the run: run it again")
+        return "surroundings", FarmError(
+            f"{folder} was removed during the run: start the run again"
+        )
     return f"broke: {type(error).__name__}", error
 
 

@@ -324,8 +324,8 @@ class Running:
                 self.discard()
                 self.is_suspicious = cause_of(code) not in EXTERNAL
                 self.refused = (
-                    f"{self.job.name}: its worker ends ({cause_of(code)}) before it is ready; "
-                    f"see {log}",
+                    f"{self.job.name}: its worker keeps exiting during startup "
+                    f"({cause_of(code)}); see {log}",
                     2,
                 )
         return Death(pid, cause_of(code), failure, data)

@@ -11,7 +11,7 @@ LARGE_BYTES = 1024
 
 def too_big(size_bytes: int, limit_bytes: int) -> str:
     """Return the message for a file that exceeds the check's maximum input size."""
-    return f"{size_bytes} bytes, but inputs of this check have at most {limit_bytes}"
+    return f"{size_bytes} bytes, but this check accepts at most {limit_bytes}"
 
 
 def stage_seeds(

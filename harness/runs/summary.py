@@ -98,8 +98,9 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
     if references:
         target = min(references).partition(":")[0]
         yield (
-            f"{len(references)} of {len(heard.finished)} jobs tested the farm's own code, "
-            f"where no bug is expected; `fuzz list {target}` shows packages that can be tested"
+            f"{len(references)} of {len(heard.finished)} jobs tested a built-in reference "
+            f"implementation, where no bug is expected; `fuzz list {target}` shows the packages "
+            "that you can test"
         )
     yield _last(run)
 
@@ -138,7 +139,8 @@ def slowest(slowest_s: float) -> str:
 def _state(found: CrashFound) -> str:
     age = "new" if found.new else "accepted" if found.accepted else "known"
     age = "regressed" if found.regressed else age
-    return f"{age}, {found.state} {found.reproduced}".strip()
+    replays = f" (reproduced {found.reproduced})" if found.reproduced else ""
+    return f"{age}, {found.state}{replays}"
 
 
 def crashes(heard: Heard, run: RunFinished) -> Iterator[str]:
@@ -177,7 +179,7 @@ def _tests(tests: list[SuiteTestFinished]) -> Iterator[str]:
     alike = Omissions()
     for test in tests:
         if _is_idle(test):
-            reason = test.note or "had no turn: give more time"
+            reason = test.note or "did not start in time; give the run more time"
             if reasons[test.note] == 1:
                 yield f"{test.test}: {reason}"
             else:
@@ -187,7 +189,7 @@ def _tests(tests: list[SuiteTestFinished]) -> Iterator[str]:
         yield (
             f"{test.test}: {counted(test.executions, 'execution')} in {test.active_s:.1f} s"
             + (f", {test.features} features" if test.features else "")
-            + (f", fails in {failing} way{'' if failing == 1 else 's'}" if failing else "")
+            + (f", {counted(failing, 'distinct failure')}" if failing else "")
             + (f"; {test.note}" if test.note else "")
         )
     yield from alike.lines()
@@ -205,19 +207,23 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
     )
     yield (
         f"  reached {counted(end.edges, 'branch', 'es')}, kept {counted(end.corpus, 'input')}; "
-        f"slowest {slowest(end.slowest_s)}" + (f"; {counted(deaths, 'restart')}" if deaths else "")
+        f"slowest execution {slowest(end.slowest_s)}"
+        + (f"; {counted(deaths, 'restart')}" if deaths else "")
     )
 
 
 def _more(end: JobFinished) -> str:
     """Return a line that estimates whether more fuzzing would find new coverage."""
     if not end.executions:
-        return f"nothing was tried: not ready after {end.active_s:.0f} s; give it more time"
+        return (
+            f"no input was run: the worker was still starting after {end.active_s:.0f} s; give it "
+            "more time"
+        )
     if end.chance_next_hour is None:
-        return "too few executions to say whether more time would find more"
+        return "too few executions to estimate whether more fuzzing would find new coverage"
     if end.chance_next_hour >= LIKELY:
-        return "one more hour would surely reach something new"
-    return f"one more hour would reach something new with a chance of {end.chance_next_hour:.0%}"
+        return "one more hour would almost certainly find new coverage"
+    return f"one more hour has a {end.chance_next_hour:.0%} chance of finding new coverage"
 
 
 def _last(run: RunFinished) -> str:
@@ -225,25 +231,27 @@ def _last(run: RunFinished) -> str:
         counted(len(run.new_crashes), "new crash", "es"),
         f"{len(run.known_crashes)} known",
     ]
-    parts += [f"{len(run.regressed_crashes)} of them back"] if run.regressed_crashes else []
+    parts += [f"{len(run.regressed_crashes)} of them regressed"] if run.regressed_crashes else []
     parts += [f"{len(run.flaky_crashes)} flaky"] if run.flaky_crashes else []
     parts += [f"{len(run.fixed_crashes)} fixed"] if run.fixed_crashes else []
-    return f"{', '.join(parts)}; {run.wall_s:.1f} s, ended by {_reason(run.reason)}"
+    return f"{', '.join(parts)}; stopped after {run.wall_s:.1f} s because {_reason(run.reason)}"
 
 
 def _reason(reason: str) -> str:
     match reason:
         case "budget":
-            return "its budget"
+            return "the time budget was used up"
         case "executions":
-            return "its number of executions"
+            return "the execution limit was reached"
         case "interrupted":
-            return "interruption"
+            return "the run was interrupted"
+        case "late":
+            return "the gate reached its time limit"
         case "nothing-left":
-            return "having nothing left to run"
+            return "nothing was left to run"
         case "full":
-            return "a full disk"
+            return "the disk is full"
         case "surroundings":
-            return "its surroundings"
+            return "a system error occurred"
         case _:
-            return f"a bug of the farm ({reason})"
+            return f"fuzzfarm hit an internal error ({reason})"

@@ -346,7 +346,10 @@ class Supervisor:
             self._places.problems += [(problem, running.job) for problem in adopted.problems]
             yield from self._notices()
             if last and corpus.removed:
-                text = f"corpus made smaller: {corpus.removed} of {corpus.measured} removed"
+                text = (
+                    f"corpus minimized: {corpus.removed} of {corpus.measured} inputs removed as "
+                    "redundant"
+                )
                 yield self._said(Noticed(text), running.job)
 
     def _report(self) -> Iterator[Said]:

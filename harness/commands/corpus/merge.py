@@ -8,13 +8,14 @@ import pathlib
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, open_home
 
 
 @click.command("merge")
 @click.argument("homes", nargs=-1, required=True, metavar="HOME...", type=pathlib.Path)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Merge the corpora of other state directories into this one.
 
@@ -31,5 +32,5 @@ def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json:
         click.echo(json.dumps([dataclasses.asdict(merged) for merged in done], indent=2))
         return
     for merged in done:
-        lost = f"; {merged.left_out:,} are damaged or too large" if merged.left_out else ""
-        click.echo(f"{merged.home}: {merged.inputs:,} inputs, {merged.new:,} new here{lost}")
+        lost = f"; {merged.left_out:,} skipped as damaged or too large" if merged.left_out else ""
+        click.echo(f"{merged.home}: {merged.inputs:,} inputs, {merged.new:,} of them new{lost}")

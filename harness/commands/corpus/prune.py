@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, find_home
 
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 @no_sandbox
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Remove corpus inputs that add no coverage.
@@ -73,7 +74,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
         if key not in large or not (selections or known):
             continue
         if job.engine.measure is None:
-            click.echo(f"left out: {job.name}: only checks of bytes can be measured", err=True)
+            click.echo(f"left out: {job.name}: only checks that take bytes can be pruned", err=True)
             continue
         found.setdefault(key, []).append(job)
     return found
@@ -81,11 +82,12 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
 
 def _lines(pruned: Pruned) -> list[str]:
     return [
-        f"{pruned.target}:{pruned.check}: {pruned.inputs_before:,} inputs of "
-        f"{pruned.bytes_before:,} bytes before, {pruned.inputs:,} of {pruned.size_bytes:,} now",
+        f"{pruned.target}:{pruned.check}: {pruned.inputs_before:,} inputs "
+        f"({pruned.bytes_before:,} bytes) before, {pruned.inputs:,} inputs ({pruned.size_bytes:,} "
+        "bytes) now",
         *(
-            f"  {proof.subject}: {proof.features_before:,} features before, "
-            f"{proof.features:,} now, with {proof.needed:,} inputs"
+            f"  {proof.subject}: {proof.features_before:,} coverage features before, "
+            f"{proof.features:,} now, from {proof.needed:,} inputs"
             for proof in pruned.subjects
         ),
     ]

@@ -9,20 +9,21 @@ from typing import TYPE_CHECKING
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import default_root, open_home
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.archive.pull import Pulled
 
-FIRST = "Nothing was ever pushed: an empty PLACE is no alarm."
+FIRST = "Accept an empty REMOTE. Use this before the first push."
 
 
 @click.command("pull")
-@click.argument("places", nargs=-1, required=True, metavar="PLACE...")
+@click.argument("places", nargs=-1, required=True, metavar="REMOTE...")
 @click.option("--first", is_flag=True, help=FIRST)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
     """Download the corpus from a folder or an S3 bucket.
 
@@ -51,7 +52,7 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
         record = dataclasses.asdict(came)
         click.echo(json.dumps({**record, "exit_code": code}, indent=2))
     elif came.found:
-        click.echo(f"{came.place}: {came.restored:,} inputs, {came.new:,} of them new here")
+        click.echo(f"{came.place}: restored {came.restored:,} inputs, {came.new:,} of them new")
     if code:
         click.echo(f"fuzz: {_alarm(came)}", err=True)
     return code
@@ -60,10 +61,12 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
 def _alarm(came: Pulled) -> str:
     """Return the message that explains which inputs are missing and what to do about it."""
     if not came.found:
-        what = "no corpus was restored, though one was expected"
-        return f"{what}: name a spare copy behind it, or say --first if there never was one"
+        return (
+            "no corpus was restored: add a fallback remote as a further argument, or pass "
+            "--first if nothing has been pushed yet"
+        )
     return (
-        f"{came.place}: {came.expected:,} inputs were expected, {came.restored:,} came "
-        f"({came.lost:,} cannot be read, {came.shrunk:,} are gone): "
-        "`fuzz corpus push` makes it whole again with what is here"
+        f"{came.place}: only {came.restored:,} of {came.expected:,} inputs were restored "
+        f"({came.lost:,} unreadable, {came.shrunk:,} missing): run `fuzz corpus push` to repair "
+        "the remote with the local inputs"
     )

@@ -8,16 +8,20 @@ import pathlib
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, find_home
 
-PRUNE = "Also remove from PLACE what this home had from there and removed since."
+PRUNE = (
+    "Also remove from REMOTE the inputs that were pulled or pushed earlier and have since been "
+    "removed locally."
+)
 
 
 @click.command("push")
-@click.argument("place")
+@click.argument("place", metavar="REMOTE")
 @click.option("--prune", is_flag=True, help=PRUNE)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -> None:
     """Upload the corpus to a folder or an S3 bucket.
 
@@ -34,11 +38,13 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
     there = open_place(place)
     pushed = Push(store, there, prune=prune).run()
     for problem in pushed.problems:
-        click.echo(f"{problem}; it is left as it is", err=True)
+        click.echo(f"{problem}; the pack was left unchanged", err=True)
     if pushed.left_out:
-        click.echo(f"left out: {pushed.left_out:,} inputs, damaged or above 16 MiB", err=True)
+        click.echo(
+            f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True
+        )
     if as_json:
         click.echo(json.dumps({"place": there.label, **dataclasses.asdict(pushed)}, indent=2))
         return
     gone = f", {pushed.removed:,} removed" if pushed.removed else ""
-    click.echo(f"{there.label} has {pushed.there:,} inputs: {pushed.sent:,} new{gone}")
+    click.echo(f"{there.label} has {pushed.there:,} inputs: {pushed.sent:,} uploaded{gone}")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, find_home
 
 if TYPE_CHECKING:
@@ -17,8 +18,8 @@ if TYPE_CHECKING:
 
 
 @click.command("stats")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 def command(home: pathlib.Path | None, as_json: bool) -> None:
     """Show the size and age of each check's corpus.
 
@@ -33,7 +34,7 @@ def command(home: pathlib.Path | None, as_json: bool) -> None:
         click.echo(json.dumps([dataclasses.asdict(item) for item in found], indent=2))
         return
     if not found:
-        click.echo(f"{store.root} keeps no inputs yet: `fuzz run` finds some", err=True)
+        click.echo(f"{store.root} has no corpus yet: `fuzz run` creates one", err=True)
         return
     click.echo("\n".join(line for item in found for line in _lines(item)))
 
@@ -44,14 +45,14 @@ def _lines(item: Stats) -> list[str]:
         return [f"{name}: no inputs"]
     aside = f"; {item.damaged:,} damaged files set aside" if item.damaged else ""
     head = (
-        f"{name}: {item.inputs:,} inputs, {item.size_bytes:,} bytes, "
-        f"from {_day(item.first_s)} to {_day(item.last_s)}{aside}"
+        f"{name}: {item.inputs:,} inputs, {item.size_bytes:,} bytes, added from "
+        f"{_day(item.first_s)} to {_day(item.last_s)}{aside}"
     )
     return [
         head,
         *(
-            f"  {ledger}: needs {needed:,}, {item.unmeasured[ledger]:,} not measured, "
-            f"{item.spent[ledger]:,} set aside"
+            f"  {ledger}: {needed:,} inputs add coverage, {item.unmeasured[ledger]:,} not yet "
+            f"measured, {item.spent[ledger]:,} excluded after failing"
             for ledger, needed in item.needed.items()
         ),
     ]
