@@ -75,9 +75,9 @@ def of_subjects(registry: Registry) -> list[Finding]:
 
 def of_home(home: pathlib.Path) -> list[Finding]:
     """Check that the state directory, which need not exist yet, is writable and has free space."""
-    there = next(folder for folder in (home, *home.absolute().parents) if folder.exists())
-    writable = there.is_dir() and os.access(there, os.W_OK | os.X_OK)
-    free = shutil.disk_usage(there).free
+    existing = next(folder for folder in (home, *home.absolute().parents) if folder.exists())
+    writable = existing.is_dir() and os.access(existing, os.W_OK | os.X_OK)
+    free = shutil.disk_usage(existing).free
     return [
         Finding(
             "home",

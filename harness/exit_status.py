@@ -92,7 +92,7 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
         )
         sys.stdout.flush()
     except FarmError as mistake:
-        _say(f"{name}: {' '.join(str(mistake).split())}")
+        _print_error(f"{name}: {' '.join(str(mistake).split())}")
         return mistake.exit_code
     except click.ClickException as mistake:
         mistake.show()
@@ -100,26 +100,26 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
     except (KeyboardInterrupt, click.Abort) as stop:
         if not isinstance(stop.__cause__, EOFError):  # click raises Abort for Ctrl-C and EOF
             return INTERRUPTED
-        return _broken(name)
+        return _report_internal_error(name)
     except BrokenPipeError:
-        return _nobody_reads()
+        return _discard_stdout()
     except SystemExit as leave:
         # On a broken pipe, click wraps stdout and then exits with code 1.
         if sys.stdout is not stdout:
-            return _nobody_reads()
+            return _discard_stdout()
         return leave.code if isinstance(leave.code, int) else int(leave.code is not None)
     except Exception as error:  # anything but a system error is a bug in fuzzfarm
-        if told := mishap(error):
-            _say(f"{name}: {told}")
+        if message := mishap(error):
+            _print_error(f"{name}: {message}")
             _drop_unwritten()
             return FarmError.exit_code
-        return _broken(name)
+        return _report_internal_error(name)
     return code if isinstance(code, int) else 0
 
 
-def _broken(name: str) -> int:
+def _report_internal_error(name: str) -> int:
     traceback.print_exc()
-    _say(
+    _print_error(
         f"{name}: this is a bug in fuzzfarm, not in the code under test; please report the "
         "traceback above"
     )
@@ -131,25 +131,25 @@ def _drop_unwritten() -> None:
     try:
         sys.stdout.flush()
     except OSError:
-        _nobody_reads()
+        _discard_stdout()
 
 
-def _nobody_reads() -> int:
+def _discard_stdout() -> int:
     """Discard stdout after its reader has exited, so that Python does not warn at exit."""
     descriptors.discard(sys.stdout.fileno())
     return NOBODY_READS
 
 
-def _say(line: str) -> None:
+def _print_error(line: str) -> None:
     """Print one line on stderr.
 
     Control characters are escaped, because the line may quote a damaged file.
     """
-    letters = (
-        letter if letter.isprintable() else letter.encode("unicode_escape").decode("ascii")
-        for letter in masking.mask(line)
+    chars = (
+        char if char.isprintable() else char.encode("unicode_escape").decode("ascii")
+        for char in masking.mask(line)
     )
     try:
-        click.echo("".join(letters), err=True)
+        click.echo("".join(chars), err=True)
     except OSError:  # the exit code still reports the failure
         descriptors.discard(sys.stderr.fileno())

@@ -112,7 +112,7 @@ def _batch(
     if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:
         return None
     try:
-        said: dict[str, Any] = json.loads((scratch / ANSWER).read_bytes())
+        answer: dict[str, Any] = json.loads((scratch / ANSWER).read_bytes())
     except (OSError, ValueError):
         text = ended.stderr.decode(errors="replace").strip()
         if ended.returncode >= 0 and "Traceback" not in text:  # an input called `os._exit`
@@ -120,10 +120,10 @@ def _batch(
         raise RuntimeError(
             f"{job.name}: the coverage process ended unexpectedly: {text[-2000:]}"
         ) from None
-    if "refused" in said:
-        kind = MissingError if said["exit_code"] == MissingError.exit_code else FarmError
-        raise kind(said["refused"])
-    return int(said["inputs"])
+    if "refused" in answer:
+        kind = MissingError if answer["exit_code"] == MissingError.exit_code else FarmError
+        raise kind(answer["refused"])
+    return int(answer["inputs"])
 
 
 def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple[Part, ...]:

@@ -92,13 +92,13 @@ def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
         raise FarmError(f"{folder} already exists: choose another name, or remove it")
     if _defines_target(package / "__init__.py"):
         raise FarmError(f"{package} is itself a target: choose another folder with --package")
-    words = {"name": name, "module": f"{module}.{name}"}
+    substitutions = {"name": name, "module": f"{module}.{name}"}
     templates = importlib.resources.files("fuzzfarm.harness") / "templates"
     for path, template in TEMPLATES.items():
         text = (templates / template).read_text(encoding="utf-8")
         file = folder / path.format(name=name)
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(string.Template(text).substitute(words), encoding="utf-8")
+        file.write_text(string.Template(text).substitute(substitutions), encoding="utf-8")
     for seed, content in SEEDS.items():
         file = folder / "corpus" / "seeds" / seed
         file.parent.mkdir(parents=True, exist_ok=True)

@@ -29,14 +29,13 @@ ENDING: tuple[int, ...] = (_signal.SIGINT, _signal.SIGTERM, _signal.SIGHUP)
 TICK_S = 0.02
 """Interval of the timer that runs after the first signal."""
 IMPORT_S = 2.0
-"""How long KeyboardInterrupt is delayed during an import, which might turn it into another
-error."""
+"""The longest delay of KeyboardInterrupt in an import, which could replace the exception."""
 REPEAT_S = 0.5
 """A signal this soon after the last one is a duplicate, and must not interrupt the cleanup."""
 ORDERLY_S = 3.0
-"""How long after the first signal no further signal can abort a graceful shutdown."""
+"""The period after the first signal in which further signals cannot abort a graceful shutdown."""
 BLOCKED_S = 3.0
-"""How long an interrupted command waits for a blocked stdout or stderr before discarding output."""
+"""The time after which an interrupted command discards output to a blocked stdout or stderr."""
 
 
 class _State:

@@ -58,14 +58,14 @@ class Bucket:
                 **settings,
             )
         except exceptions.BaseError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def sizes(self) -> Mapping[str, int]:
         """Return the size of each object directly under the prefix, with one request per 1,000."""
         try:
             found = self._library.list_with_delimiter(self._store)["objects"]
         except self._errors as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
         return {item["path"].rpartition("/")[2]: int(item["size"]) for item in found}
 
     def read(self, name: str) -> bytes:
@@ -75,14 +75,14 @@ class Bucket:
         except self._missing as error:
             raise GoneError(name) from error
         except self._errors as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def write(self, name: str, data: bytes) -> None:
         """Upload a new object in one request."""
         try:
             self._library.put(self._store, name, data, use_multipart=False)
         except self._errors as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
         """Remove objects, up to 1,000 per request."""
@@ -92,9 +92,9 @@ class Bucket:
         except self._missing:
             return  # another writer has already removed them
         except self._errors as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
-    def _refuses(self, error: Exception) -> UnreachableError:
+    def _unreachable(self, error: Exception) -> UnreachableError:
         """Convert an obstore error to one line, without the URLs and internal state in its text."""
         text = str(error)
         status = re.search(r"status code: (\d+) ?([A-Za-z ]*)", text)

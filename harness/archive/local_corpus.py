@@ -91,11 +91,11 @@ def _verdicts(path: pathlib.Path) -> Mapping[str, str]:
     return ledger.verdicts
 
 
-def letters(told: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
+def letters(indexes: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
     """Return each corpus index's verdict on one input, as the character that a pack stores."""
     return {
         ledger: verdicts[name] or CLAIMED_LETTER
-        for ledger, verdicts in told.items()
+        for ledger, verdicts in indexes.items()
         if name in verdicts
     }
 
@@ -134,7 +134,7 @@ class Intake:
         self._home = home
         self._ledgers: dict[Key, dict[str, Mapping[str, str]]] = {}
         self._names: dict[Key, set[str]] = {}
-        self._said: dict[Key, dict[str, dict[str, str]]] = {}
+        self._new_verdicts: dict[Key, dict[str, dict[str, str]]] = {}
         """The new verdicts as characters, by corpus, corpus index and input."""
         self.new = self.new_bytes = 0
         """The number and total size of the inputs that were new."""
@@ -146,8 +146,8 @@ class Intake:
             self._ledgers[key] = ledgers(self._home, key)
         if name in self._names[key]:
             return True
-        told = [said[name] for said in self._ledgers[key].values() if name in said]
-        return bool(told) and all(verdict == IDLE for verdict in told)
+        verdicts = [index[name] for index in self._ledgers[key].values() if name in index]
+        return bool(verdicts) and all(verdict == IDLE for verdict in verdicts)
 
     def take(self, item: Item) -> None:
         """Store an input unless it is known, and merge its verdicts. Its hash must be verified."""
@@ -159,31 +159,31 @@ class Intake:
                 self.new_bytes += len(item.data)
             self._names[item.key].add(item.name)
         for ledger, letter in item.verdicts.items():
-            said = self._said.setdefault(item.key, {}).setdefault(ledger, {})
+            pending = self._new_verdicts.setdefault(item.key, {}).setdefault(ledger, {})
             own = self._ledgers[item.key].get(ledger, {}).get(item.name)
-            least = said.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
+            least = pending.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
             if not own and WEIGHT[letter] > WEIGHT[least]:
-                said[item.name] = letter
+                pending[item.name] = letter
 
     def close(self) -> None:
         """Write the new verdicts to the corpus indexes."""
-        for key, said in self._said.items():
-            place = Claims(claims(self._home, key))
-            place.prepare()
-            with place.locked_if_free():
-                for ledger, told in said.items():
+        for key, by_index in self._new_verdicts.items():
+            indexes = Claims(claims(self._home, key))
+            indexes.prepare()
+            with indexes.locked_if_free():
+                for ledger, chars in by_index.items():
                     verdicts = {
                         name: CLAIMED if letter == CLAIMED_LETTER else letter
-                        for name, letter in told.items()
+                        for name, letter in chars.items()
                     }
                     Ledger(claims(self._home, key) / ledger).write(verdicts)
-        self._said.clear()
+        self._new_verdicts.clear()
 
 
 def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
     """Yield the named inputs with their verdicts, skipping missing, damaged and oversized ones."""
-    there, told = files(home, key), ledgers(home, key)
+    stored, indexes = files(home, key), ledgers(home, key)
     for name in names:
-        data = content(home, key, name) if name in there else None
+        data = content(home, key, name) if name in stored else None
         if data is not None:
-            yield Item(key, name, data, int(there[name].time_s), letters(told, name))
+            yield Item(key, name, data, int(stored[name].time_s), letters(indexes, name))

@@ -23,7 +23,7 @@ MOST_DEATHS: Final = 30
 """The number of inputs that may crash the process before the measurement is abandoned."""
 START_LIMIT_S: Final = 120.0
 """The time limit for importing the subject, in wall-clock seconds."""
-LOOK_S: Final = 1.0
+POLL_S: Final = 1.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ def measure(
     while len(deadly) <= MOST_DEATHS:
         with temporary_folder("fuzzfarm-measure-") as scratch:
             spec = _spec(job, store, scratch, needed, (*passed_over, *deadly))
-            verdicts, code, data = _hear(job, spec)
+            verdicts, code, data = _run_worker(job, spec)
             if code == 0:
                 reached = json.loads((scratch / "job" / REACHED).read_text(encoding="ascii"))
                 return Reach(verdicts | deadly, *reached)
@@ -82,7 +82,7 @@ def _spec(
     )
 
 
-def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
+def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
     """Run a worker, and return its verdicts by input, its exit code and its last input."""
     verdicts: dict[str, str] = {}
     limit_s, ended = START_LIMIT_S, None
@@ -91,14 +91,14 @@ def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
     worker = Worker(job.engine.measure(job.setting), spec)
     try:
         while ended is None:
-            select.select(worker.fds, (), (), LOOK_S)
+            select.select(worker.fds, (), (), POLL_S)
             ended = worker.ended()
             for message in worker.messages():
                 match message:
                     case Ready():
                         limit_s = job.selected.check.timeout_s * 2 + 5
-                    case Measured(verdicts=said):
-                        verdicts |= said
+                    case Measured(verdicts=measured):
+                        verdicts |= measured
                     case Refused(message=text, exit_code=_):
                         raise FarmError(f"{job.name}: {text}")
                     case Broke(text=text):

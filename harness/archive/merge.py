@@ -39,12 +39,12 @@ def opened(path: pathlib.Path) -> Home:
 def merge(home: Home, other: Home) -> Merged:
     """Copy the corpora of `other` into `home`, without modifying `other`."""
     intake = local_corpus.Intake(home)
-    inputs = came = 0
+    inputs = readable = 0
     for key in local_corpus.keys(other):
         names = local_corpus.files(other, key)
         inputs += len(names)
         for item in local_corpus.items(other, key, names):
-            came += 1
+            readable += 1
             intake.take(item)
     intake.close()
-    return Merged(str(other.root), inputs, intake.new, inputs - came)
+    return Merged(str(other.root), inputs, intake.new, inputs - readable)

@@ -242,8 +242,8 @@ def items_of(pack: bytes, index: Index) -> Iterator[Item]:
                 if hashlib.sha256(data).hexdigest() != name:
                     damaged += 1
                     continue
-            said = {ledger: letters[at] for ledger, letters in part.verdicts.items()}
-            yield Item(key, name, data, part.times[at], said)
+            verdicts = {ledger: letters[at] for ledger, letters in part.verdicts.items()}
+            yield Item(key, name, data, part.times[at], verdicts)
     if damaged:
         raise DamagedError(f"{damaged} of its inputs do not match their hashes")
 

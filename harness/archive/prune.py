@@ -67,8 +67,10 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
         measured[claims.path(reader).name] = verdicts
         proofs.append(proof)
     with claims.locked():
-        told = {**local_corpus.ledgers(home, key), **measured}
-        gone = {name for name in files if all(said.get(name) == IDLE for said in told.values())}
+        indexes = {**local_corpus.ledgers(home, key), **measured}
+        gone = {
+            name for name in files if all(index.get(name) == IDLE for index in indexes.values())
+        }
         for name in gone:
             (local_corpus.folder(home, key) / name).unlink(missing_ok=True)
     for job in jobs:

@@ -58,13 +58,13 @@ def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) ->
     """
     tried: list[Pulled] = []
     for place in places:
-        came = _Pull(home, place).run()
-        tell(came)
-        if came.whole:
-            return came
-        tried.append(came)
-    best = max(tried, key=lambda came: (came.found, came.restored))
-    return dataclasses.replace(best, new=sum(came.new for came in tried))
+        result = _Pull(home, place).run()
+        tell(result)
+        if result.whole:
+            return result
+        tried.append(result)
+    best = max(tried, key=lambda result: (result.found, result.restored))
+    return dataclasses.replace(best, new=sum(result.new for result in tried))
 
 
 class _Pull:
@@ -75,7 +75,7 @@ class _Pull:
         self._held = Holdings(place)
         self._intake = Intake(home)
         self._known = imported_packs.read(home)
-        self._came: set[tuple[Key, str]] = set()
+        self._restored: set[tuple[Key, str]] = set()
         self._named: set[tuple[Key, str]] = set()
         self._done: set[str] = set()
         self._tally: Tally | None = None
@@ -95,9 +95,9 @@ class _Pull:
             self._held.place.label,
             found=bool(self._held.packs or self._tally),
             expected=len(self._named) + shrunk,
-            restored=len(self._came),
+            restored=len(self._restored),
             new=self._intake.new,
-            lost=len(self._named - self._came),
+            lost=len(self._named - self._restored),
             shrunk=shrunk,
             problems=(*told(self._held.place, self._problems), *broken),
         )
@@ -140,7 +140,7 @@ class _Pull:
             index = self._held.index(name)
             if all(self._intake.has(key, inner) for key, inner in contents(index)):
                 self._named.update(contents(index))
-                self._came.update(contents(index))
+                self._restored.update(contents(index))
                 self._done.add(name)
                 return
         pack = self._held.read(name)
@@ -149,7 +149,7 @@ class _Pull:
         for item in items_of(pack, index):
             self._intake.take(item)
             if item.data is not None:
-                self._came.add((item.key, item.name))
+                self._restored.add((item.key, item.name))
         self._done.add(name)
 
     def _note(self) -> None:

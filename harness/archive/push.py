@@ -127,18 +127,18 @@ class Push:
 
     def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[Item]:
         """Yield the inputs that none of these packs has, and verdicts that override the packs'."""
-        there = _all(relied.values())
+        present = _all(relied.values())
         for key in local_corpus.keys(self._home):
-            told = local_corpus.ledgers(self._home, key)
+            indexes = local_corpus.ledgers(self._home, key)
             known = verdicts.get(key, {})
             for name, file in local_corpus.files(self._home, key).items():
-                letters, before = local_corpus.letters(told, name), known.get(name, {})
+                letters, before = local_corpus.letters(indexes, name), known.get(name, {})
                 new = {
                     ledger: letter
                     for ledger, letter in letters.items()
                     if WEIGHT[letter] > WEIGHT[before.get(ledger, ".")]
                 }
-                if (key, name) in there:
+                if (key, name) in present:
                     if new:
                         yield Item(key, name, None, int(file.time_s), new)
                     continue
@@ -168,22 +168,22 @@ class Push:
         """Yield each input of these packs once, and call `done` for each pack that was fully
         read."""
         given: set[Input] = set()
-        only_said: dict[Input, int] = {}
+        verdicts_only: dict[Input, int] = {}
         for pack in names:
             try:
                 for item in items_of(self._held.read(pack), self._held.indexes[pack]):
-                    place = (item.key, item.name)
+                    identity = (item.key, item.name)
                     if item.data is None:
-                        only_said[place] = item.time_s
-                    elif place not in given:
-                        given.add(place)
+                        verdicts_only[identity] = item.time_s
+                    elif identity not in given:
+                        given.add(identity)
                         letters = verdicts[item.key][item.name]
                         yield dataclasses.replace(item, verdicts=letters)
                 done(pack)
             except (DamagedError, GoneError):
                 # `pull` reports a damaged pack, and a missing one was merged by another writer.
                 continue
-        for (key, name), time_s in only_said.items():
+        for (key, name), time_s in verdicts_only.items():
             if (key, name) not in given:
                 yield Item(key, name, None, time_s, verdicts[key][name])
 

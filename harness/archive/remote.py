@@ -57,7 +57,7 @@ class Folder:
         except FileNotFoundError:
             return {}
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def read(self, name: str) -> bytes:
         """Return the content of a file."""
@@ -66,7 +66,7 @@ class Folder:
         except FileNotFoundError as error:
             raise GoneError(name) from error
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def write(self, name: str, data: bytes) -> None:
         """Write a new file atomically."""
@@ -74,7 +74,7 @@ class Folder:
             self._path.mkdir(parents=True, exist_ok=True)
             write_atomic(self._path / name, data)
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
         """Remove the named files."""
@@ -82,9 +82,9 @@ class Folder:
             for name in names:
                 (self._path / name).unlink(missing_ok=True)
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
-    def _refuses(self, error: OSError) -> UnreachableError:
+    def _unreachable(self, error: OSError) -> UnreachableError:
         return UnreachableError(f"{self.label}: {error.strerror or error}; {POSSIBLE}")
 
 

@@ -123,8 +123,8 @@ class Holdings:
     def settle(self, gone: Iterable[str]) -> None:
         """Remove the replaced packs in `gone`, and write a new tally if the counts have changed."""
         names = set(gone)
-        there = {name: index for name, index in self.indexes.items() if name in self.packs}
-        now = count(index for name, index in there.items() if name not in names)
+        present = {name: index for name, index in self.indexes.items() if name in self.packs}
+        now = count(index for name, index in present.items() if name not in names)
         before = self.tally
         old: list[str] = []
         if before is None or before.inputs != now:

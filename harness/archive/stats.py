@@ -35,10 +35,10 @@ class Stats:
 def of(home: Home, key: Key) -> Stats:
     """Return the statistics of one corpus in a state directory."""
     files = local_corpus.files(home, key)
-    told = local_corpus.ledgers(home, key)
+    indexes = local_corpus.ledgers(home, key)
     counts = {
-        ledger: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
-        for ledger, verdicts in sorted(told.items())
+        subject: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
+        for subject, verdicts in sorted(indexes.items())
     }
     times = [file.time_s for file in files.values()]
     aside = home.set_aside / "corpus" / key.target / key.check
@@ -49,8 +49,8 @@ def of(home: Home, key: Key) -> Stats:
         size_bytes=sum(file.size_bytes for file in files.values()),
         first_s=min(times, default=None),
         last_s=max(times, default=None),
-        needed={ledger: count[NEEDED] for ledger, count in counts.items()},
-        unmeasured={ledger: count[CLAIMED] for ledger, count in counts.items()},
-        spent={ledger: count[SPENT] for ledger, count in counts.items()},
+        needed={subject: count[NEEDED] for subject, count in counts.items()},
+        unmeasured={subject: count[CLAIMED] for subject, count in counts.items()},
+        spent={subject: count[SPENT] for subject, count in counts.items()},
         damaged=len(list(aside.iterdir())) if aside.is_dir() else 0,
     )

@@ -26,7 +26,7 @@ TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
 _PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
-MOST_LETTERS = 120
+MAX_FOLDER_NAME = 120
 """The maximum length of the name of an HTML report's folder."""
 
 
@@ -105,7 +105,7 @@ def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
 
 def _folder(selection: str) -> str:
     name = "".join(char if char.isalnum() or char in "-_.=" else "-" for char in selection)
-    return name[-MOST_LETTERS:]
+    return name[-MAX_FOLDER_NAME:]
 
 
 def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) -> None:

@@ -54,7 +54,7 @@ COUNT = (
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Asked:
+class _Arguments:
     """The command-line arguments of `fuzz gate`."""
 
     selections: tuple[str, ...]
@@ -98,16 +98,16 @@ def command(**given: Any) -> int:
 
     Exits with code 1 only for a new or regressed crash that reproduces in clean processes.
     """
-    asked = _Asked(**given)
-    limit_s = _limit_s(asked)
-    change = changes(pathlib.Path.cwd(), asked.base, os.environ)
+    arguments = _Arguments(**given)
+    limit_s = _limit_s(arguments)
+    change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     registry = discover()
-    texts = _selections(asked.selections, registry, change)
-    with working_home(open_home(asked.home or default_root())) as store:
+    texts = _selections(arguments.selections, registry, change)
+    with working_home(open_home(arguments.home or default_root())) as store:
         jobs, missing = make_jobs(texts, registry, store, (), 1)
         for line in (*missing, *(f"{one.name}: {one.error}" for one in registry.broken)):
             click.echo(f"left out: {line}", err=True)
-        if not asked.selections:  # bugs in third-party packages must not fail the gate
+        if not arguments.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
         options = Options(
@@ -115,26 +115,28 @@ def command(**given: Any) -> int:
             selections=texts,
             budget_s=limit_s,
             seed=SEED,
-            parallel=asked.parallel or max(1, len(os.sched_getaffinity(0))),
+            parallel=arguments.parallel or max(1, len(os.sched_getaffinity(0))),
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
-            executions=asked.executions,
+            executions=arguments.executions,
             steady=True,
-            resting=_resting(jobs, choices),
+            resting=_unaffected(jobs, choices),
         )
-        listeners = _sinks(asked.as_json, asked.junit)
-        return execute(Plan(store, jobs, options), listeners, _told(change, choices))
+        listeners = _sinks(arguments.as_json, arguments.junit)
+        return execute(Plan(store, jobs, options), listeners, _opening_events(change, choices))
 
 
-def _limit_s(asked: _Asked) -> float:
+def _limit_s(arguments: _Arguments) -> float:
     """Return the gate's time limit in seconds. Raise FarmError if an option is out of range."""
-    for name, number in (("--executions", asked.executions), ("--jobs", asked.parallel)):
+    for name, number in (("--executions", arguments.executions), ("--jobs", arguments.parallel)):
         if number is not None and number < 1:
             raise FarmError(f"{name} {number}: give a number of 1 or more")
-    limit_s = 60 * (LIMIT_MINUTES if asked.minutes is None else asked.minutes)
+    limit_s = 60 * (LIMIT_MINUTES if arguments.minutes is None else arguments.minutes)
     if not 0 < limit_s < float("inf"):
-        told = asked.minutes.text if isinstance(asked.minutes, Typed) else asked.minutes
-        raise FarmError(f"--minutes {told}: give a duration above 0, e.g. --minutes 30")
+        typed = (
+            arguments.minutes.text if isinstance(arguments.minutes, Typed) else arguments.minutes
+        )
+        raise FarmError(f"--minutes {typed}: give a duration above 0, e.g. --minutes 30")
     return limit_s
 
 
@@ -158,13 +160,13 @@ def _is_own(job: Job) -> bool:
     return job.is_reference or is_test or not job.selected.found.built_in
 
 
-def _resting(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
+def _unaffected(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
     """Return the names of the jobs whose targets the change does not affect."""
     runs = {choice.name for choice in choices if choice.runs}
     return frozenset(job.name for job in jobs if name_of(job.selected) not in runs)
 
 
-def _told(change: Changes, choices: Sequence[Choice]) -> list[Event]:
+def _opening_events(change: Changes, choices: Sequence[Choice]) -> list[Event]:
     """Return the events that report the changed files and the decision for each target."""
     from fuzzfarm.harness.runs.events import Compared, TargetChosen
 

@@ -63,7 +63,7 @@ def command(
         with replay_cases.replaying(store, job) as replays:
             outcomes.append(replays.run(case.data))
         if not as_json and (len(outcomes) == 1 or outcomes[-1].failure is None):
-            _tell(job, case, outcomes[-1])
+            _print_outcome(job, case, outcomes[-1])
     failed = sum(outcome.failure is not None for outcome in outcomes)
     if as_json:
         click.echo(json.dumps(_record(job, case, outcomes), indent=2))
@@ -114,7 +114,7 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
     return replay_cases.of_crash(crashes.load(store, what), registry, selection)
 
 
-def _tell(job: Job, case: Case, outcome: Outcome) -> None:
+def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
     name = f"{job.name} with {len(case.data)} bytes"
     if case.found_on not in ("", job.subject_version):
         click.echo(

@@ -71,8 +71,8 @@ def choose(
         groups.setdefault(name_of(one), []).append(one)
     if changed.for_all:
         return [Choice(name, runs=True, why=changed.for_all) for name in groups]
-    places = dict.fromkeys(place for one in selected for place in one.found.sys_path)
-    project = Project(changes.root, tuple(places))
+    paths = dict.fromkeys(path for one in selected for path in one.found.sys_path)
+    project = Project(changes.root, tuple(paths))
     return [_choice(name, group, changed, project) for name, group in groups.items()]
 
 
@@ -111,7 +111,7 @@ def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
     A target owns its seeds, dictionaries, regression inputs and triage decisions, and any data or
     text file in its folder.
     """
-    if any(file.is_relative_to(place.resolve()) for place in (found.corpus, rulings.place(found))):
+    if any(file.is_relative_to(path.resolve()) for path in (found.corpus, rulings.place(found))):
         return True
     return kind in (Kind.DATA, Kind.TEXT) and file.is_relative_to(found.folder)
 

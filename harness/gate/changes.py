@@ -68,15 +68,15 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
 
 
 def _base(
-    root: pathlib.Path, asked: str | None, variables: Mapping[str, str]
+    root: pathlib.Path, given: str | None, variables: Mapping[str, str]
 ) -> tuple[str, str | None]:
     """Return a description of the base commit and its git revision, or None if it is absent."""
-    if asked is not None:
-        return asked, asked
+    if given is not None:
+        return given, given
     branch = variables.get(TARGET_BRANCH)
     if branch:
-        places = (f"refs/remotes/origin/{branch}", f"refs/heads/{branch}")
-        return f"the target branch {branch}", next((at for at in places if _has(root, at)), None)
+        refs = (f"refs/remotes/origin/{branch}", f"refs/heads/{branch}")
+        return f"the target branch {branch}", next((at for at in refs if _has(root, at)), None)
     for name, revision in (("origin/HEAD", "refs/remotes/origin/HEAD"), ("HEAD~1", "HEAD~1")):
         if _has(root, revision):
             return name, revision

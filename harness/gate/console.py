@@ -47,11 +47,11 @@ class GateConsole:
             case TargetChosen(target=target, runs=runs, why=why):
                 print(f"{target}: {'running' if runs else 'not fuzzed'}, because {why}", flush=True)
             case WorkerDied(cause=cause):
-                _aside(f"{job}: the worker ended ({cause}); restarted")
+                _print_stderr(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
-                _aside(f"{job}: {message}" if job else message)
+                _print_stderr(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
-                _aside(f"{job}: cannot run: {message}")
+                _print_stderr(f"{job}: cannot run: {message}")
             case RunFinished() as finished:
                 self._end(finished)
             case _:
@@ -60,17 +60,17 @@ class GateConsole:
     def _end(self, run: RunFinished) -> None:
         heard = self._heard
         for crash in run.flaky_crashes:
-            _aside(f"flaky, so it does not fail the gate: {crash_line(heard.found[crash])}")
+            _print_stderr(f"flaky, so it does not fail the gate: {crash_line(heard.found[crash])}")
         for line in crashes(heard, run._replace(flaky_crashes=())):
             print(line)
         for line in blocked_attempts(heard):
-            _aside(line)
+            _print_stderr(line)
         for job, end in sorted(heard.finished.items()):
             print(f"{job}: {counted(end.executions, 'execution')}")
         for line in shortcomings(heard):
             print(line)
         print(_verdict(run), flush=True)
-        _aside(f"{run.wall_s:.1f} s")
+        _print_stderr(f"{run.wall_s:.1f} s")
 
 
 def _compared(compared: Compared) -> str:
@@ -80,13 +80,13 @@ def _compared(compared: Compared) -> str:
 
 
 def _verdict(run: RunFinished) -> str:
-    new, back = len(run.new_crashes), len(run.regressed_crashes)
-    told = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
-    told += f", {back} of them regressed" if back else ""
+    new, regressed = len(run.new_crashes), len(run.regressed_crashes)
+    counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
+    counts += f", {regressed} of them regressed" if regressed else ""
     if run.exit_code == 1:
-        return f"failed: {told}"
+        return f"failed: {counts}"
     if run.exit_code == 0:
-        return f"passed: {told}"
+        return f"passed: {counts}"
     if run.exit_code == INTERRUPTED:
         return _ENDS["interrupted"]
     return _ENDS.get(
@@ -94,5 +94,5 @@ def _verdict(run: RunFinished) -> str:
     )
 
 
-def _aside(text: str) -> None:
+def _print_stderr(text: str) -> None:
     print(text, file=sys.stderr, flush=True)

@@ -35,7 +35,7 @@ class Reach:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Place:
+class _Location:
     """The location of a module in the project.
 
     `files` pairs each file with the package in which its code runs. `folders` is set if the module
@@ -53,9 +53,9 @@ class Project:
     def __init__(self, root: pathlib.Path, places: Sequence[str] = ()) -> None:
         self._root = root.resolve()
         # The entries of sys.path are strings, so the working directory must be one too.
-        self._places = [*places, *(place or os.getcwd() for place in sys.path)]  # noqa: PTH109
+        self._search_path = [*places, *(place or os.getcwd() for place in sys.path)]  # noqa: PTH109
         self._specs: dict[str, importlib.machinery.ModuleSpec | None] = {}
-        self._known: dict[str, _Place] = {}
+        self._known: dict[str, _Location] = {}
         self._by_end: Mapping[str, Collection[pathlib.Path]] | None = None
 
     def reach(self, names: Iterable[str], files: Iterable[pathlib.Path] = ()) -> Reach:
@@ -72,9 +72,9 @@ class Project:
             around = {top for name in new for top in parents(name)}
             for name in (new | around) - asked:
                 asked.add(name)
-                place = self._of(name)
-                packages.update(place.folders)
-                waiting += place.files
+                location = self._of(name)
+                packages.update(location.folders)
+                waiting += location.files
             new = set()
             if not waiting:
                 continue
@@ -83,12 +83,12 @@ class Project:
                 continue
             found.add(file)
             if file.suffix in _SUFFIXES:
-                told = imports_of(file, package)
-                new = {*told.names, *(name for top in told.below for name in self.below(top))}
-                texts.update(told.texts)
-                new.update(text for text in told.texts if self._is_there(text))
-                if told.hidden and not hidden and not _is_farm(package):
-                    hidden = f"{file.relative_to(self._root)}:{told.hidden}"
+                imports = imports_of(file, package)
+                new = {*imports.names, *(name for top in imports.below for name in self.below(top))}
+                texts.update(imports.texts)
+                new.update(text for text in imports.texts if self._is_project_module(text))
+                if imports.hidden and not hidden and not _is_farm(package):
+                    hidden = f"{file.relative_to(self._root)}:{imports.hidden}"
         return Reach(frozenset(found), frozenset(packages), frozenset(asked | texts), hidden)
 
     def is_own(self, file: pathlib.Path) -> bool:
@@ -104,33 +104,36 @@ class Project:
         prefix = pathlib.Path(sys.prefix).resolve()
         return self._root in prefix.parents and file.is_relative_to(prefix)
 
-    def _is_there(self, text: str) -> bool:
+    def _is_project_module(self, text: str) -> bool:
         """Return whether a string is the name of a module of the project."""
-        places = (self._of(text), self._of(defining_module(text)))
-        return any(not place.is_missing and (place.files or place.folders) for place in places)
+        locations = (self._of(text), self._of(defining_module(text)))
+        return any(
+            not location.is_missing and (location.files or location.folders)
+            for location in locations
+        )
 
-    def _of(self, name: str) -> _Place:
+    def _of(self, name: str) -> _Location:
         """Return the location of a module. It is empty if the module is not the project's own."""
         if name not in self._known:
             self._known[name] = self._located(name)
         return self._known[name]
 
-    def _located(self, name: str) -> _Place:
+    def _located(self, name: str) -> _Location:
         top, _, _ = name.rpartition(".")
         around = self._of(top) if top else None
         if around is not None and not around.folders:
             # Names inside a plain module or a third-party package are not looked up. If the parent
             # is missing, the module may still be importable after a change to sys.path.
-            there = self._ending(name) if around.is_missing else []
-            return _Place(there, is_missing=around.is_missing)
+            candidates = self._ending(name) if around.is_missing else []
+            return _Location(candidates, is_missing=around.is_missing)
         spec = self._spec(name)
         if spec is None:
-            return _Place(self._ending(name), is_missing=True)
+            return _Location(self._ending(name), is_missing=True)
         inner = spec.submodule_search_locations
         folders = [pathlib.Path(place).resolve() for place in inner or ()]
         files = [pathlib.Path(spec.origin).resolve()] if spec.has_location and spec.origin else []
         package = name if inner is not None else top
-        return _Place(
+        return _Location(
             [(file, package) for file in files if file.is_file() and self.is_own(file)],
             [folder for folder in folders if self.is_own(folder)],
         )
@@ -147,7 +150,7 @@ class Project:
             around = self._spec(top)
             inner = None if around is None else around.submodule_search_locations
             return None if inner is None else _in(name, list(inner))
-        spec = _in(name, self._places)
+        spec = _in(name, self._search_path)
         if spec is not None:
             return spec
         try:  # the module may be built in, or be provided by the finder of an editable install

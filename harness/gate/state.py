@@ -53,10 +53,10 @@ def _renew(home: Home, own: Home) -> None:
     for folder in (own.crashes, own.runs, own.set_aside):
         shutil.rmtree(folder)
     for name in _SHARED:
-        there = own.root / name
-        if not there.is_symlink():
+        link = own.root / name
+        if not link.is_symlink():
             (home.root / name).mkdir(exist_ok=True)
-            there.symlink_to(pathlib.Path("..", name))
+            link.symlink_to(pathlib.Path("..", name))
     store.copy(home, own.crashes)
     for folder in (own.runs, own.set_aside):
         folder.mkdir()

@@ -49,18 +49,18 @@ def prepare(
     digest = hashlib.sha256("\n".join(known).encode()).hexdigest()[:8]
     folder = home_envs.absolute() / f"{package or 'own'}-git-{commit[:12]}-{digest}"
     builds = any((source / name).is_file() for name in BUILD_FILES)
-    place = f"{subject.package} @ {source.as_uri()}" if subject.package else str(source)
+    requirement = f"{subject.package} @ {source.as_uri()}" if subject.package else str(source)
     recipe = Recipe(
-        install=(*needed, place) if builds else needed,
+        install=(*needed, requirement) if builds else needed,
         known=known,
         package=subject.package if builds else None,
-        finish=lambda site_packages: _settle(site_packages, source, selected, builds),
+        finish=lambda site_packages: _link_source(site_packages, source, selected, builds),
         limit_s=limit_s,
     )
     return environments.keep(folder, recipe, selected.found.brings)
 
 
-def _settle(
+def _link_source(
     site_packages: pathlib.Path, source: pathlib.Path, selected: Selected, builds: bool
 ) -> None:
     """Ensure that the subject comes from the revision and the target from the current code."""

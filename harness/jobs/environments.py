@@ -248,25 +248,25 @@ def _made(folder: pathlib.Path, record: dict[str, Any]) -> dict[str, Any] | None
 
 def _bring(folder: pathlib.Path, brings: tuple[pathlib.Path, ...]) -> None:
     """Create or update the links to fuzzfarm's packages, which may have moved since the build."""
-    for place in (*_own_places(), *brings):
-        link = folder / place.name
-        if link.is_symlink() and link.readlink() == place:
+    for path in (*_own_package_paths(), *brings):
+        link = folder / path.name
+        if link.is_symlink() and link.readlink() == path:
             continue
         # The name is random, because threads share a process ID, and so may processes in two
         # containers that use the same state directory.
-        fresh = folder / f".{place.name}-{os.urandom(8).hex()}"
-        fresh.symlink_to(place)
+        fresh = folder / f".{path.name}-{os.urandom(8).hex()}"
+        fresh.symlink_to(path)
         fresh.replace(link)
 
 
-def _own_places() -> list[pathlib.Path]:
-    places = []
+def _own_package_paths() -> list[pathlib.Path]:
+    paths = []
     for name in BROUGHT:
         spec = importlib.util.find_spec(name)
         if spec is not None and spec.origin is not None:
             origin = pathlib.Path(spec.origin).resolve()
-            places.append(origin.parent if spec.submodule_search_locations else origin)
-    return places
+            paths.append(origin.parent if spec.submodule_search_locations else origin)
+    return paths
 
 
 def _installed_version(site_packages: pathlib.Path, package: str | None) -> str | None:
@@ -338,21 +338,21 @@ def _run(command: list[str], timeout_s: float, wanted: list[str]) -> None:
 
 def essence(stderr: str) -> str:
     """Return uv's error and its causes as one line, without warnings, boxes and build logs."""
-    said: list[str] = []
+    causes: list[str] = []
     for line in stderr.splitlines():
         text = re.sub(r"^[\s×├╰─▶│╭|]+", "", line).strip()
         if text.startswith(("warning:", "hint:", "Using ")) or not text:
             continue
         if text.startswith(("[stderr]", "[stdout]", "Traceback")):
             break
-        if said and _NEXT_CAUSE.match(line) is None:
-            said[-1] += f" {text}"
+        if causes and _NEXT_CAUSE.match(line) is None:
+            causes[-1] += f" {text}"
         else:
-            said.append(re.sub(r"^(error|cause|Caused by):\s*", "", text))
-    reason = ": ".join(part.rstrip(":.") for part in said) or "uv gave no reason"
-    for said_anyway in (
+            causes.append(re.sub(r"^(error|cause|Caused by):\s*", "", text))
+    reason = ": ".join(part.rstrip(":.") for part in causes) or "uv gave no reason"
+    for boilerplate in (
         "No solution found when resolving dependencies: ",
         ", we can conclude that your requirements are unsatisfiable",
     ):
-        reason = reason.replace(said_anyway, "")
+        reason = reason.replace(boilerplate, "")
     return reason if len(reason) <= MAX_REASON else f"{reason[: MAX_REASON - 1]}…"

@@ -80,7 +80,7 @@ class ForkReplayer(Replayer):
         check = job.selected.check
         self._spec = dataclasses.replace(self._spec, job=job.name, check=job.selected.check_name)
         self._limit_s = check.timeout_s + GRACE_S
-        self._deaf_s = (SWALLOWED + 1) * check.timeout_s
+        self._watchdog_limit_s = (SWALLOWED + 1) * check.timeout_s
         """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
         self._memory_bytes = 2 * check.memory_mib << 20
 
@@ -138,16 +138,20 @@ class ForkReplayer(Replayer):
             # A fork exits after it reports `Refused`, and that exit must not be attributed to the
             # next input.
             over = isinstance(message, Ended if self._pid is not None else Ended | Refused)
-            if over and self._outcome is not None and not self._looks_again(worker, self._outcome):
+            if (
+                over
+                and self._outcome is not None
+                and not self._retries_without_limit(worker, self._outcome)
+            ):
                 self._busy = False
                 if self._pid is None:  # the child cannot load the check, and is about to exit
                     self.close()
-                return self._settled(self._outcome)
+                return self._final_outcome(self._outcome)
         if code is not None:
             self._busy = False
             log = worker.folder / "log.txt"
             return Outcome(refused=f"the replay process ended ({cause_of(code)}); see {log}")
-        self._hurry(worker)
+        self._enforce_limits(worker)
         return None
 
     def outline(self, data: bytes, *, spare: bool) -> outlines.Outline:
@@ -162,7 +166,7 @@ class ForkReplayer(Replayer):
             self._spare = False
         return outlines.read(self._folder)
 
-    def _looks_again(self, worker: Worker, outcome: Outcome) -> bool:
+    def _retries_without_limit(self, worker: Worker, outcome: Outcome) -> bool:
         """Run an input that crashed its process again without a memory limit, and return True.
 
         C code that does not check its allocations crashes when it reaches the memory limit. The
@@ -177,13 +181,13 @@ class ForkReplayer(Replayer):
         self._ask(worker, limited=False)
         return True
 
-    def _settled(self, outcome: Outcome) -> Outcome:
+    def _final_outcome(self, outcome: Outcome) -> Outcome:
         """Return the final outcome, with the test case or the notes before the failure's text."""
-        outcome = self._of_both_looks(outcome)
-        story = "" if outcome.failure is None else self._program() or self._notes()
-        if outcome.failure is None or not story:
+        outcome = self._combine_attempts(outcome)
+        preface = "" if outcome.failure is None else self._program() or self._notes()
+        if outcome.failure is None or not preface:
             return outcome
-        failure = dataclasses.replace(outcome.failure, text=f"{story}\n\n{outcome.failure.text}")
+        failure = dataclasses.replace(outcome.failure, text=f"{preface}\n\n{outcome.failure.text}")
         return dataclasses.replace(outcome, failure=failure)
 
     def _program(self) -> str:
@@ -203,7 +207,7 @@ class ForkReplayer(Replayer):
             last = collections.deque(file, maxlen=MAX_NOTES)
         return mask(f"{notes.HEADING}\n  " + "  ".join(last)).rstrip() if last else ""
 
-    def _of_both_looks(self, outcome: Outcome) -> Outcome:
+    def _combine_attempts(self, outcome: Outcome) -> Outcome:
         first = self._death_within_limit
         if first is None or (outcome.failure is not None and outcome.failure.type == first.type):
             return outcome
@@ -243,12 +247,12 @@ class ForkReplayer(Replayer):
             return failure
         return as_hang(failure)
 
-    def _hurry(self, worker: Worker) -> None:
+    def _enforce_limits(self, worker: Worker) -> None:
         """Signal an execution that has exceeded its time limit, like `Worker.nudge_if_silent`."""
         is_unlimited = self._death_within_limit is not None or self._spec.memory_limit == "resident"
         if self._pid is not None and is_unlimited:
             self._end_if_too_big(self._pid)
-        if self._pid is not None and self._is_deaf(self._pid):
+        if self._pid is not None and self._is_unresponsive(self._pid):
             self._began_s, self._starved_s = -math.inf, 0.0  # waiting longer would not help
         limit_s = START_LIMIT_S if self._pid is None else self._limit_s + self._extra_s
         limit_s += SILENCE_S if self._is_loading else 0.0
@@ -263,17 +267,20 @@ class ForkReplayer(Replayer):
         elif self._nudges:
             self._began_s = time.monotonic() - limit_s + NUDGE_S
             self._starved_s = without_s
-            if self._nudges[0] == signal.SIGUSR1 and self._used_s(self._pid) > self._deaf_s:
+            if (
+                self._nudges[0] == signal.SIGUSR1
+                and self._used_s(self._pid) > self._watchdog_limit_s
+            ):
                 self._nudges.pop(0)  # SIGUSR1 only helps with a sleeping process
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._pid, self._nudges.pop(0))
 
-    def _is_deaf(self, pid: int) -> bool:
+    def _is_unresponsive(self, pid: int) -> bool:
         """Return whether a fork with one input has used more CPU time than its watchdog allows."""
         is_fork = self._worker is not None and pid != self._worker.pid
         is_unwarned = signal.SIGUSR1 in self._nudges and self._outcome is None
         is_watched = is_fork and is_unwarned and self._is_single and not self._is_loading
-        return is_watched and self._used_s(pid) > self._deaf_s + BEYOND_S
+        return is_watched and self._used_s(pid) > self._watchdog_limit_s + BEYOND_S
 
     def _used_s(self, pid: int) -> float:
         """Return the CPU seconds that count against the time limit of the execution."""

@@ -82,15 +82,15 @@ def with_login(url: str, environ: Mapping[str, str]) -> str:
                 password = urllib.parse.unquote(parts.password or "")
             if user or password:
                 login = ":".join(urllib.parse.quote(word, safe="") for word in (user, password))
-                place = parts.netloc.rpartition("@")[2]
-                return parts._replace(netloc=f"{login.removesuffix(':')}@{place}").geturl()
+                host = parts.netloc.rpartition("@")[2]
+                return parts._replace(netloc=f"{login.removesuffix(':')}@{host}").geturl()
     return url
 
 
 def _named(environ: Mapping[str, str]) -> Iterator[Index]:
     """Yield the named indexes from environment variables, then from user and system settings."""
-    told = f"{environ.get('UV_INDEX', '')} {environ.get('UV_DEFAULT_INDEX', '')}"
-    for text in told.split():
+    listed = f"{environ.get('UV_INDEX', '')} {environ.get('UV_DEFAULT_INDEX', '')}"
+    for text in listed.split():
         if found := _NAMED.fullmatch(text):
             yield Index(found[2], found[1])
     home = environ.get("XDG_CONFIG_HOME") or "~/.config"
@@ -134,9 +134,11 @@ def _own(
             continue
     chosen = []
     sources = settings.get("sources", {})
-    for package, told in sources.items() if isinstance(sources, dict) else ():
+    for package, source in sources.items() if isinstance(sources, dict) else ():
         if canonicalize_name(package) in names:
-            chosen += [one.get("index") for one in (told if isinstance(told, list) else [told])]
+            chosen += [
+                one.get("index") for one in (source if isinstance(source, list) else [source])
+            ]
     return [index for index in indexes if index.name and index.name in chosen]
 
 

@@ -167,17 +167,21 @@ class Worker:
         """Return the new messages that the child sent, followed by those parsed from its output."""
         # The output is read first, so that none of it overtakes the child's `Begun`.
         output = self._stats.lines()
-        heard = [said for said in map(from_line, self._messages.lines()) if said is not None]
-        heard += [message for line in output for message in self._program.parse(self._spec, line)]
-        for message in heard:
+        received = [
+            parsed for parsed in map(from_line, self._messages.lines()) if parsed is not None
+        ]
+        received += [
+            message for line in output for message in self._program.parse(self._spec, line)
+        ]
+        for message in received:
             self._process.hear(message)
             if isinstance(message, Begun):
                 self._fork = message.pid
-        if heard:
+        if received:
             self.heard_s = time.monotonic()
             self._used_s = used_s(self._fork or self.pid)
             self._nudged_s = None
-        return heard
+        return received
 
     def ended(self) -> int | None:
         """Return the exit code (negative for a signal), or None while running, without blocking."""

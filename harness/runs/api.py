@@ -30,7 +30,7 @@ __all__ = ["Run", "RunRequest", "run"]
 POLL_S: Final = 0.02
 """Interval between two checks for new events."""
 CLOSE_S: Final = 30.0
-"""How long a stopped run may take to shut down gracefully before it is killed."""
+"""The time that a stopped run has to shut down gracefully before it is killed."""
 _CHUNK_BYTES: Final = 1 << 16
 _PROGRAM: Final = """\
 import sys

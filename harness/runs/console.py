@@ -33,7 +33,7 @@ PLAIN_EVERY_S: Final = 10.0
 """The interval between two plain progress lines of a job, in wall-clock seconds."""
 DEATHS_SHOWN: Final = 3
 """The number of worker crashes that are printed for each job. Further ones are only counted."""
-_WISHES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
+_TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 """Environment variables that can request the live table even when stderr is not a terminal."""
 
 
@@ -70,7 +70,7 @@ class Console:
             case CrashFound() as found if self._screen is None:
                 self._line(f"{job}: {crash_line(found)}")
             case WorkerDied() as died:
-                self._mourn(job, died)
+                self._report_worker_crash(job, died)
             case Noticed(message=message):
                 self._line(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
@@ -97,7 +97,7 @@ class Console:
         self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}")
         for job in started.jobs:
             self._state[job] = "waiting"
-        if sys.stderr.isatty() or any(name in os.environ for name in _WISHES):
+        if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):
             from fuzzfarm.harness.runs.live_table import open_screen  # it takes long to import
 
             self._screen = open_screen(self._passed, self._heard, self._progress, self._state)
@@ -116,7 +116,7 @@ class Console:
             except OSError:  # a failed progress line must not abort the run
                 descriptors.discard(sys.stderr.fileno())
 
-    def _mourn(self, job: str, died: WorkerDied) -> None:
+    def _report_worker_crash(self, job: str, died: WorkerDied) -> None:
         deaths = self._heard.deaths
         count = deaths[job] = deaths.get(job, 0) + 1
         if count <= DEATHS_SHOWN:

@@ -69,7 +69,7 @@ class Corpus:
         self.claims = claims
         self.inbox = inbox
         self.measured = self.removed = 0
-        """How many inputs this run's workers measured, and how many were removed as redundant."""
+        """The numbers of inputs that this run measured, and that it removed as redundant."""
         self._set_aside = set_aside
         self._max_size_bytes = max_size_bytes
         self._names: set[str] = set()
@@ -79,7 +79,7 @@ class Corpus:
         self._subjects: frozenset[str] = frozenset()
         """The names of the subjects in the current run."""
         self._prepared_s = time.time() - CLOCK_TICK_S
-        self._look_s = 0.0
+        self._next_listing_s = 0.0
         self._changed_ns = 0
 
     def prepare(self, subjects: Collection[str] = ()) -> Adopted:
@@ -88,14 +88,14 @@ class Corpus:
         The added inputs are marked as not yet measured for `subjects`. Each job calls this method
         before it starts; on later calls, new files may still be being written.
         """
-        first = not self._look_s
+        first = not self._next_listing_s
         self.folder.mkdir(parents=True, exist_ok=True)
         self.claims.prepare()
         self.inbox.open()
         self._subjects = frozenset(subjects)
         for subject in subjects:
             self.claims.tidy(subject, self.folder)
-        self._look()
+        self._list_new()
         with contextlib.closing(self.inbox.left()) as files:
             left = ((path, "") for path in files)
             return self._adopt(itertools.chain(left, self._waiting()), subjects, settled=first)
@@ -106,10 +106,10 @@ class Corpus:
         `settled` means that all writers have finished, so a file that does not match its hash name
         is damaged.
         """
-        if settled or time.monotonic() >= self._look_s:
-            came = dict.fromkeys(self._look(), CLAIMED)
+        if settled or time.monotonic() >= self._next_listing_s:
+            appeared = dict.fromkeys(self._list_new(), CLAIMED)
             for subject in subjects:
-                self._note(subject, came)
+                self._note(subject, appeared)
         found = itertools.chain(self.inbox.found(), self._waiting())
         adopted = self._adopt(found, subjects, settled=settled)
         if settled:
@@ -124,8 +124,8 @@ class Corpus:
         self._foreign.extend(damaged)
         if verdicts:
             self.measured += len(verdicts)
-            rivals = self._subjects - {subject}
-            self.removed += self.claims.judge(subject, verdicts, self._remove, rivals)
+            other_subjects = self._subjects - {subject}
+            self.removed += self.claims.judge(subject, verdicts, self._remove, other_subjects)
 
     def size(self) -> int:
         """Return the number of inputs."""
@@ -136,7 +136,7 @@ class Corpus:
             (self.folder / name).unlink(missing_ok=True)
             self._names.discard(name)
 
-    def _look(self) -> list[str]:
+    def _list_new(self) -> list[str]:
         """List the folder if it has changed, and return the inputs that are new since last time."""
         changed_ns = self.folder.stat().st_mtime_ns
         if changed_ns == self._changed_ns:
@@ -146,13 +146,13 @@ class Corpus:
         self._changed_ns = changed_ns if time.time_ns() - changed_ns > 1e9 else 0
         began_s = time.monotonic()
         names = os.listdir(self.folder)  # noqa: PTH208 - three times as fast as pathlib
-        there = {name for name in names if name[0] != "."}
-        new = there - self._names
-        self._names = there
+        listed = {name for name in names if name[0] != "."}
+        new = listed - self._names
+        self._names = listed
         inputs = [name for name in new if _SHA256.fullmatch(name)]
         self._foreign.extend(new.difference(inputs))
         now_s = time.monotonic()
-        self._look_s = now_s + (now_s - began_s) / LISTING_SHARE
+        self._next_listing_s = now_s + (now_s - began_s) / LISTING_SHARE
         return inputs
 
     def _waiting(self) -> Iterator[tuple[pathlib.Path, str]]:
@@ -196,10 +196,10 @@ class Corpus:
                 if name not in self._names:
                     kept.append((name, len(data)))
                 self._names.add(name)
-            for subject, told in verdicts.items():
-                told[name] = NEEDED if subject == finder else CLAIMED
-        for subject, told in verdicts.items():
-            self._note(subject, told)
+            for subject, own_verdicts in verdicts.items():
+                own_verdicts[name] = NEEDED if subject == finder else CLAIMED
+        for subject, own_verdicts in verdicts.items():
+            self._note(subject, own_verdicts)
         problems += self.claims.notices
         self.claims.notices.clear()
         return Adopted(tuple(kept), tuple(problems))
@@ -234,17 +234,17 @@ class Corpus:
         return Unfit("its content does not match the hash in its name", settled=old)
 
     def _put_aside(self, path: pathlib.Path, why: str) -> str:
-        place = self._set_aside / path.name
+        destination = self._set_aside / path.name
         number = 0
         try:
             self._set_aside.mkdir(parents=True, exist_ok=True)
-            while place.exists() or place.is_symlink():
+            while destination.exists() or destination.is_symlink():
                 number += 1
-                place = self._set_aside / f"{path.name}.{number}"
-            path.rename(place)
+                destination = self._set_aside / f"{path.name}.{number}"
+            path.rename(destination)
         except OSError as error:
             return f"corpus file {path}: {why}; it could not be moved aside: {error.strerror}"
-        return f"corpus file {path}: {why}; moved to {place}"
+        return f"corpus file {path}: {why}; moved to {destination}"
 
 
 def _fits(name: str, data: bytes) -> bool:

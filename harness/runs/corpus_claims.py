@@ -37,7 +37,7 @@ class Claims:
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
         self._ledgers: dict[pathlib.Path, Ledger] = {}
-        self._put_off: dict[str, list[str]] = {}
+        self._postponed: dict[str, list[str]] = {}
         """For each subject, the inputs that it found redundant while the lock was not available."""
         self._is_blocked = False
         self.notices: list[str] = []
@@ -83,10 +83,10 @@ class Claims:
         idle = [name for name, verdict in verdicts.items() if verdict == IDLE]
         with self.locked_if_free() as is_locked:
             if not is_locked:
-                self._put_off.setdefault(subject, []).extend(idle)
+                self._postponed.setdefault(subject, []).extend(idle)
                 self._ledger(self.path(subject)).write(verdicts)
                 return 0
-            if earlier := self._put_off.pop(subject, None):
+            if earlier := self._postponed.pop(subject, None):
                 own = self.verdicts(subject)
                 idle += [name for name in earlier if name not in verdicts and own.get(name) == IDLE]
             others = [
@@ -97,7 +97,7 @@ class Claims:
             gone = [
                 name
                 for name in idle
-                if all(told.get(name, usual) == IDLE for told, usual in others)
+                if all(recorded.get(name, usual) == IDLE for recorded, usual in others)
             ]
             for name in gone:
                 remove(name)

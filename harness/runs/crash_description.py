@@ -34,13 +34,13 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     """
     example = crash.example
     frame = blamed(example.failure, example.own)
-    place = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
+    location = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
     return CrashTold(
         crash=crash.id,
         title=crash.title,
-        place=place,
+        place=location,
         code=_cut(frame.source or frame.statement) if frame else "",
         whose=f"{package} {job.subject_version or ''}".strip() if package else "",
         input=_shown(crash, is_bytes),
@@ -102,7 +102,7 @@ def preview(data: bytes) -> str:
         text = head.decode("utf-8") if head == data else head.decode("utf-8", "ignore")
     except UnicodeDecodeError:
         return _cut(repr(head))
-    fine = all(letter.isprintable() or letter in "\n\r\t" for letter in text)
+    fine = all(char.isprintable() or char in "\n\r\t" for char in text)
     return _cut(repr(text) if fine else repr(head))
 
 

@@ -57,7 +57,7 @@ class DiagnosingTrials(Trials):
         self._cases: dict[Key, _Case] = {}
         self._diagnosis: Diagnosis | None = None
         """The diagnosis of the first case."""
-        self._innocent: set[Key] = set()
+        self._ruled_out: set[Key] = set()
         """Failures that are known not to be caused by instrumentation."""
         self._explained: set[Key] = set()
         """Failures that are known to be caused by instrumentation."""
@@ -126,7 +126,7 @@ class DiagnosingTrials(Trials):
         if not verdict.tries or suspect.regression or suspect.failure.type in EXTERNAL:
             return False
         if verdict.same:
-            self._innocent.add(key)
+            self._ruled_out.add(key)
         elif verdict.failed and _may_hide(suspect.failure, verdict.failure):
             hiding = dataclasses.replace(symptom, genuine=verdict.fingerprint)
             self._open(suspect.fingerprint, hiding)
@@ -144,7 +144,7 @@ class DiagnosingTrials(Trials):
             names_code = selected.subject.instrument or engine.capabilities.tests_project
             is_instrumented = engine.forking is not None and names_code
             is_slow = engine.capabilities.is_finite  # its scenarios take minutes
-            is_known = key in self._innocent or key in self._explained
+            is_known = key in self._ruled_out or key in self._explained
             is_spent = self._counts[selected.name] >= MAX_DIAGNOSES
             if not is_instrumented or is_slow or is_known or is_spent:
                 return None
@@ -162,7 +162,7 @@ class DiagnosingTrials(Trials):
             self._explained.add(key)
             self.results.append(Result(case.symptom, key[1], True, diagnosis.names))
             return []
-        self._innocent.add(key)
+        self._ruled_out.add(key)
         self.results.append(Result(case.symptom, key[1], False, ()))
         return case.verdicts
 

@@ -208,10 +208,10 @@ class Findings:
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
             known = self._known.setdefault(key, _Known(len(suspect.data)))
-            said = self._store(verdict, known)
-            if said is not None:
-                yield suspect.job, said
-            for text in [text for text, is_said in self._notices.items() if not is_said]:
+            event = self._store(verdict, known)
+            if event is not None:
+                yield suspect.job, event
+            for text in [text for text, is_reported in self._notices.items() if not is_reported]:
                 self._notices[text] = True
                 yield suspect.job, Noticed(text)
 
@@ -273,7 +273,7 @@ class Findings:
         before = self.found.get(crash.id)
         if before is not None and not (verdict.failed and not before.failed_again):
             return None
-        said = CrashFound(
+        event = CrashFound(
             crash=crash.id,
             new=accepted is None and (new if before is None else before.new),
             state=verdict.state,
@@ -285,8 +285,8 @@ class Findings:
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
         )
-        self.found[crash.id] = said
-        return said
+        self.found[crash.id] = event
+        return event
 
     def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
         """Record that a stored crash passed on this code, and yield a notice if it is now fixed."""

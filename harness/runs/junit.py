@@ -58,9 +58,9 @@ class Junit:
         self, job: str, case: ET.Element, failures: list[str], note: str, *, skipped: bool
     ) -> None:
         if failures:
-            told = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
+            failure = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
             shown = [f"{one.title}\n{one.replay}" for one in self._crashes.get(job, ())]
-            told.text = _safe("\n\n".join([*failures, *shown]))
+            failure.text = _safe("\n\n".join([*failures, *shown]))
         elif skipped:
             ET.SubElement(case, "skipped", message=_safe(note or "did not start in time"))
         if note:

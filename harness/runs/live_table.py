@@ -76,8 +76,8 @@ class Screen:
         """Return a table of up to `rows` jobs, active ones first, and a count of the others."""
         table = Table(box=None, pad_edge=False)
         widths = {name: max(len(name), 6) for name in COLUMNS}
-        room = max(self._terminal.width - sum(widths.values()) - 2 * len(widths), 12)
-        table.add_column("job", overflow="ellipsis", no_wrap=True, max_width=room)
+        name_width = max(self._terminal.width - sum(widths.values()) - 2 * len(widths), 12)
+        table.add_column("job", overflow="ellipsis", no_wrap=True, max_width=name_width)
         for name, width in widths.items():
             table.add_column(name, justify="right", no_wrap=True, min_width=width)
         jobs = sorted({**self._state, **self._progress}, key=lambda job: job not in self._progress)

@@ -15,7 +15,7 @@ from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.runs import preceding_inputs
 
-_LEFT_BEHIND = ("exception", "oracle", "death")
+_STATE_DEPENDENT = ("exception", "oracle", "death")
 """The kinds of failures that may depend on earlier inputs. The others depend on a limit."""
 TRIES = 3
 """The number of attempts without a failure after which a crash is reported as flaky."""
@@ -57,7 +57,7 @@ class Suspect:
         """
         engine = self.job.usual_engine
         replays_sequences = engine.forking is not None and not engine.capabilities.is_finite
-        return self.failure.kind in _LEFT_BEHIND and replays_sequences
+        return self.failure.kind in _STATE_DEPENDENT and replays_sequences
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -154,9 +154,9 @@ class Trials:
             if outcome is None:
                 continue
             if trial.search is not None:
-                verdicts += self._look_back(trial, outcome)
+                verdicts += self._continue_search(trial, outcome)
                 continue
-            verdicts += self._heard(trial, outcome)
+            verdicts += self._handle_outcome(trial, outcome)
         # A leak verdict may make low-priority replays unnecessary, so return it before they start.
         while (self._waiting or self._later) and len(self._running) < self._at_once:
             if not self._waiting and any(it.failure.kind == "leak" for it in verdicts):
@@ -170,7 +170,7 @@ class Trials:
                 verdicts.append(_as_it_is(suspect))
         return verdicts
 
-    def _heard(self, trial: _Trial, outcome: Outcome) -> Iterator[Verdict]:
+    def _handle_outcome(self, trial: _Trial, outcome: Outcome) -> Iterator[Verdict]:
         """Handle the outcome of one replay: yield the verdict, or start the next attempt."""
         self._running.remove(trial)
         if outcome.failure is not None and outcome.fingerprint is not None:
@@ -194,7 +194,7 @@ class Trials:
         elif outcome.refused is None and trial.suspect.may_be_left_behind:
             trial.search = preceding_inputs.shortest(trial.suspect.earlier(), trial.suspect.data)
             self._running.append(trial)
-            yield from self._look_back(trial, None)
+            yield from self._continue_search(trial, None)
         else:
             tries = trial.tries if outcome.refused is None else trial.tries - 1
             yield _not_again(trial.suspect, tries)
@@ -204,7 +204,7 @@ class Trials:
         enough = SURE_HANG if last.failure.kind == "hang" else SURE
         return self._steady and last.failed == last.tries < enough
 
-    def _look_back(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
+    def _continue_search(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
         """Continue the search for earlier inputs, and yield the verdict when it ends."""
         suspect, search = trial.suspect, trial.search
         assert search is not None, "the search for earlier inputs must have started"
@@ -218,8 +218,8 @@ class Trials:
             if end.value is None or trial.shown is None:
                 yield _not_again(suspect, trial.tries)
             else:
-                row = dataclasses.replace(suspect, data=end.value)
-                yield Verdict(row, trial.shown, suspect.fingerprint, 1, 1)
+                sequence = dataclasses.replace(suspect, data=end.value)
+                yield Verdict(sequence, trial.shown, suspect.fingerprint, 1, 1)
 
     def finish(self, deadline_s: float) -> list[Verdict]:
         """Collect verdicts until the monotonic deadline, and mark the rest as unconfirmed."""

@@ -85,14 +85,14 @@ def run_finished(
     found = findings.found
     steady = options.steady
     certain = {
-        crash: said
-        for crash, said in found.items()
-        if (said.state == "confirmed" if steady else said.failed_again)
+        crash: event
+        for crash, event in found.items()
+        if (event.state == "confirmed" if steady else event.failed_again)
     }
-    new = tuple(crash for crash, said in certain.items() if said.new)
-    back = tuple(crash for crash, said in certain.items() if said.regressed)
-    known = tuple(crash for crash, said in certain.items() if not said.accepted)
-    failing = {"new": new, "regressed": back, "known": known}
+    new = tuple(crash for crash, event in certain.items() if event.new)
+    regressed = tuple(crash for crash, event in certain.items() if event.regressed)
+    known = tuple(crash for crash, event in certain.items() if not event.accepted)
+    failing = {"new": new, "regressed": regressed, "known": known}
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
@@ -105,9 +105,9 @@ def run_finished(
             is_healthy=not unhealthy,
         ),
         new_crashes=new,
-        known_crashes=tuple(crash for crash, said in certain.items() if not said.new),
+        known_crashes=tuple(crash for crash, event in certain.items() if not event.new),
         flaky_crashes=tuple(crash for crash in found if crash not in certain),
         wall_s=round(places.passed_s(), 3),
-        regressed_crashes=back,
+        regressed_crashes=regressed,
         fixed_crashes=tuple(findings.fixed),
     )

@@ -42,7 +42,7 @@ from fuzzfarm.harness.workers.import_time import SILENCE_S
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
-STILLBORN = 3
+MAX_STARTUP_CRASHES = 3
 """A job is abandoned once its worker has crashed this many times in a row during startup."""
 KILLED = 30
 """The higher limit that applies if the worker was killed from outside, which is not its fault."""
@@ -95,14 +95,14 @@ class Running:
         self._folder = folder
         self._seed = seed
         self._options = options
-        self._asked_s = 0.0
+        self._requested_s = 0.0
         self.start_s: float | None = None
         """The wall-clock seconds from requesting the first worker to its first execution."""
         self.said_ready = False
         """Whether the `JobReady` event has been emitted."""
         self._before = 0
         self._inherited: int | None = None
-        self._stillborn = 0
+        self._startup_crashes = 0
         self._deadly: dict[str, None] = {}
         self._known_hangs: tuple[str, ...] = ()
         self._died: tuple[int, int] | None = None
@@ -138,7 +138,7 @@ class Running:
     def waited_s(self) -> float:
         """The wall-clock seconds since the worker was requested, or 0 once a worker was ready."""
         waits = self.started and self.start_s is None
-        return time.monotonic() - self._asked_s if waits else 0.0
+        return time.monotonic() - self._requested_s if waits else 0.0
 
     def start(self, stock: Stock) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
@@ -163,7 +163,7 @@ class Running:
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
         self.ready, self._died, self.started = False, None, True
-        self._asked_s = time.monotonic()
+        self._requested_s = time.monotonic()
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
 
     def begin_again(self) -> None:
@@ -172,7 +172,7 @@ class Running:
         self.totals.begin_again()
         self._before = self.totals.executions
         self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
-        self._deadly, self._known_hangs, self._stillborn = {}, (), 0
+        self._deadly, self._known_hangs, self._startup_crashes = {}, (), 0
 
     def _found_folder(self) -> str:
         """Return the folder for the worker's new inputs.
@@ -259,9 +259,9 @@ class Running:
                 return
             case Ready(at_s=at_s):
                 self.ready = True
-                self._stillborn = 0
+                self._startup_crashes = 0
                 if self.start_s is None:
-                    self.start_s = at_s - self._asked_s
+                    self.start_s = at_s - self._requested_s
             case Apart():
                 self._apart = True
                 return
@@ -318,8 +318,10 @@ class Running:
             self.go_on()
             return None
         if not self.ready:
-            self._stillborn += 1
-            if self._stillborn >= (KILLED if cause_of(code) in EXTERNAL else STILLBORN):
+            self._startup_crashes += 1
+            if self._startup_crashes >= (
+                KILLED if cause_of(code) in EXTERNAL else MAX_STARTUP_CRASHES
+            ):
                 log = worker.folder / "log.txt"
                 self.discard()
                 self.is_suspicious = cause_of(code) not in EXTERNAL

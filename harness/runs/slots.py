@@ -86,24 +86,24 @@ class Places:
             if running.worker is not None and not running.worker.paused
         ]
 
-    def give(self, places: int, left_s: float) -> None:
+    def give(self, slots: int, left_s: float) -> None:
         """Pause jobs whose time slice is over if others wait, and start or resume the next jobs."""
         alive = self.alive()
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
         # In a deterministic run each job ends after a fixed count, so time slices would only keep
         # servers waiting.
-        crowded = len(waiting) > places and not self._options.steady
+        crowded = len(waiting) > slots and not self._options.steady
         for index in self.active():
             running = self.jobs[index]
             if not running.job.engine.capabilities.can_pause:
                 continue
-            surplus = len(self.active()) > places
+            surplus = len(self.active()) > slots
             over = crowded and self.turns.is_over(index)
             if (surplus or over) and running.ready and running.has_worked and running.worker:
                 running.worker.pause()
                 self.turns.end(index, running.discovered)
         active = self.active()
-        while len(active) < places:
+        while len(active) < slots:
             index_next = self.turns.next([index for index in waiting if index not in active])
             if index_next is None:
                 return

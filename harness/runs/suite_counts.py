@@ -21,18 +21,18 @@ class Tally:
         """Record that a new process of the job starts counting from zero."""
         self._before, self._now = {test.test: test for test in self.finished()}, {}
 
-    def hear(self, said: Test) -> None:
+    def hear(self, report: Test) -> None:
         """Record the current process's report on one test, which replaces its previous report."""
         from fuzzfarm.harness.runs.events import SuiteTestFinished  # keeps the startup fast
 
-        self._now[said.name] = SuiteTestFinished(
-            test=said.name,
-            executions=said.executions,
-            active_s=said.active_s,
-            features=said.features,
-            failures=said.failures,
-            note=said.note,
-            idle=said.idle,
+        self._now[report.name] = SuiteTestFinished(
+            test=report.name,
+            executions=report.executions,
+            active_s=report.active_s,
+            features=report.features,
+            failures=report.failures,
+            note=report.note,
+            idle=report.idle,
         )
 
     def forget(self, fingerprint: str, *, notes: bool) -> None:

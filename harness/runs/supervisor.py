@@ -59,14 +59,14 @@ from fuzzfarm.harness.workers.failure_recorder import RECENT
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
 """The arguments of `Findings.suspect`."""
 RESERVE_S = 1.0
-"""How long before the end of the budget the workers stop, if crashes wait to be reproduced."""
+"""The time reserved at the end of the budget if crashes are waiting to be reproduced."""
 LATE_S = 0.3
-"""How long after the end of the budget the last crashes may still be reproduced."""
+"""The grace period after the budget in which the last crashes may still be reproduced."""
 LAST_S = 1.0
-"""How long the run waits past its deadline for a starting job to reach its first execution."""
+"""The grace period after the deadline in which a starting job may reach its first execution."""
 LAST_SHARE = 0.2
 """The share of the budget that the run waits for such a job instead, if that is longer."""
-LOOK_S = 0.1
+POLL_S = 0.1
 """The longest wait in one iteration of the main loop, in wall-clock seconds."""
 REPORT_S = 1.0
 """The interval between two progress events of a job."""
@@ -90,7 +90,7 @@ class Supervisor:
         self._growth = Growth(self._findings)
         self._held: list[Sighted] = []
         """The failures of a deterministic run, which are reproduced after all jobs have ended."""
-        self._told: set[str] = set()
+        self._reported_problems: set[str] = set()
         """The problems with inputs that have been reported."""
         self._omissions = Omissions()
         self._remedies = Remedies(places, self._trials, self._findings, self._omissions)
@@ -106,7 +106,7 @@ class Supervisor:
         options = self._options
         broke: Exception | None = None
         reason = "broke"
-        yield self._said(
+        yield self._envelope(
             RunStarted(
                 selections=options.selections,
                 jobs=tuple(running.job.name for running in self._jobs),
@@ -126,22 +126,22 @@ class Supervisor:
             self._places.close()
             abandoned = self._trials.abandon()
         for job, found in self._findings.judge(abandoned):
-            yield self._said(found, job)
+            yield self._envelope(found, job)
         yield from self._remedy(0.0)
         self._findings.flush()
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
         yield from self._blocked()
         for job, text in self._growth.unexplained():
-            yield self._said(Noticed(text), job)
-        yield from self._last_words()
+            yield self._envelope(Noticed(text), job)
+        yield from self._final_results()
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
         for job, problem in unhealthy:
-            yield self._said(problem, job)
-        for job, told in self._findings.told():
-            yield self._said(told, job)
+            yield self._envelope(problem, job)
+        for job, description in self._findings.told():
+            yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._said(run_finished(self._places, self._findings, options, reason, unhealthy))
+        yield self._envelope(run_finished(self._places, self._findings, options, reason, unhealthy))
         if broke is not None:
             raise broke
 
@@ -151,7 +151,7 @@ class Supervisor:
         jobs = [running.job for running in self._jobs]
         self._expect_crashes()
         for notice in self._findings.look_again(jobs, self._options.resting):
-            yield self._said(notice)
+            yield self._envelope(notice)
         while True:
             yield from self._notices()
             if error := self._stop.error or self._findings.error:
@@ -167,10 +167,10 @@ class Supervisor:
                 if not self._places.alive():
                     return self._why_nothing_is_left()
             if left_s > 0:
-                self._give_places()
-            self._wait(min(LOOK_S, max(left_s, 0.01)))
+                self._assign_slots()
+            self._wait(min(POLL_S, max(left_s, 0.01)))
             for index, running in enumerate(self._jobs):
-                yield from self._hear(index, running)
+                yield from self._read_worker(index, running)
             yield from self._judge()
             yield from self._adopt()
             yield from self._report()
@@ -188,9 +188,9 @@ class Supervisor:
 
     def _notices(self) -> Iterator[Said]:
         for problem, job in self._places.problems:
-            if problem not in self._told:
-                self._told.add(problem)
-                yield self._said(Noticed(problem), job)
+            if problem not in self._reported_problems:
+                self._reported_problems.add(problem)
+                yield self._envelope(Noticed(problem), job)
         self._places.problems.clear()
         yield from self._blocked()
 
@@ -212,11 +212,11 @@ class Supervisor:
             return False
         return not all(self._jobs[index].has_worked for index in self._places.active())
 
-    def _give_places(self) -> None:
+    def _assign_slots(self) -> None:
         """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
         taken = 0 if self._options.steady else self._trials.running
-        places = max(1, self._options.parallel - taken)
-        self._places.give(places, self._left_s())
+        slots = max(1, self._options.parallel - taken)
+        self._places.give(slots, self._left_s())
 
     def _why_nothing_is_left(self) -> str:
         done = all(running.is_done for running in self._jobs if not running.rests)
@@ -233,7 +233,7 @@ class Supervisor:
         # A pipe whose writer died stays readable until it is reaped, in this same round.
         poller.poll(timeout_s * 1000)
 
-    def _hear(self, index: int, running: Running) -> Iterator[Said]:
+    def _read_worker(self, index: int, running: Running) -> Iterator[Said]:
         ended = running.worker is not None and running.worker.ended() is not None
         refused_before = running.refused is not None
         for message in running.hear():
@@ -242,23 +242,25 @@ class Supervisor:
             self._places.turns.end(index, running.discovered)
         death = running.reap(ended)
         if death is not None:
-            yield from self._mourn(running, death)
+            yield from self._handle_worker_crash(running, death)
             running.go_on()
         if running.refused is not None and not refused_before:
-            yield from (self._said(said, running.job) for said in self._remedies.refuse(running))
+            yield from (
+                self._envelope(event, running.job) for event in self._remedies.refuse(running)
+            )
 
     def _take(self, running: Running, message: Message) -> Iterator[Said]:
         match message:
             case Begun(pid=pid):
                 job = running.job
                 said = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
-                yield self._said(said, job)
+                yield self._envelope(said, job)
             case Ready(at_s=at_s):
                 self._places.work(self._jobs.index(running))
                 if not running.said_ready:
                     running.said_ready = True
                     ready = JobReady(round(running.start_s or 0.0, 3))
-                    yield self._said(ready, running.job, time.monotonic() - at_s)
+                    yield self._envelope(ready, running.job, time.monotonic() - at_s)
             case messages.Progress(counts=counts):
                 self._findings.count(running.job, counts)
             case Sighting(fingerprint=mark, failure=record, input=name):
@@ -269,7 +271,7 @@ class Supervisor:
                 self._growth.hear(running.job, message)
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
-                    yield self._said(event, running.job)
+                    yield self._envelope(event, running.job)
             case messages.Test(name=test, note=note, idle=True) if note:
                 self._trials.add_idle_test(running.job, test, note)
             case Measured(verdicts=verdicts, damaged=damaged):
@@ -308,9 +310,9 @@ class Supervisor:
             self._findings.suspect(*sighted)
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._judge()
-                self._wait(LOOK_S)
+                self._wait(POLL_S)
 
-    def _mourn(self, running: Running, death: Death) -> Iterator[Said]:
+    def _handle_worker_crash(self, running: Running, death: Death) -> Iterator[Said]:
         sha256 = None
         if death.data is not None:
             mark = fingerprint(death.failure, running.job.selected.subject.instrument)
@@ -320,18 +322,18 @@ class Supervisor:
             sha256 = running.avoid(death.data)
             if not self._options.steady:
                 self._remedies.judge(running, {sha256: SPENT})
-        yield self._said(WorkerDied(death.pid, death.cause, sha256), running.job)
+        yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
 
     def _judge(self) -> Iterator[Said]:
         for job, found in self._findings.judge(self._trials.poll()):
-            yield self._said(found, job)
+            yield self._envelope(found, job)
         # A gate's result must not depend on the clock, so it always restarts the job, even if it
         # then times out.
         left_s = math.inf if self._options.steady else self._places.left_s()
         yield from self._remedy(left_s if self._is_working else 0.0)
 
     def _remedy(self, left_s: float) -> Iterator[Said]:
-        return (self._said(event, job) for job, event in self._remedies.apply(left_s))
+        return (self._envelope(event, job) for job, event in self._remedies.apply(left_s))
 
     def _adopt(self, *, last: bool = False) -> Iterator[Said]:
         now_s = time.monotonic()
@@ -342,7 +344,7 @@ class Supervisor:
         for corpus, running in first.items():
             adopted = screened(corpus, corpus.adopt(self._places.sharing(corpus), settled=last))
             for sha256, size_bytes in adopted.kept:
-                yield self._said(InputKept(sha256, size_bytes), running.job)
+                yield self._envelope(InputKept(sha256, size_bytes), running.job)
             self._places.problems += [(problem, running.job) for problem in adopted.problems]
             yield from self._notices()
             if last and corpus.removed:
@@ -350,7 +352,7 @@ class Supervisor:
                     f"corpus minimized: {corpus.removed} of {corpus.measured} inputs removed as "
                     "redundant"
                 )
-                yield self._said(Noticed(text), running.job)
+                yield self._envelope(Noticed(text), running.job)
 
     def _report(self) -> Iterator[Said]:
         now_s = time.monotonic()
@@ -361,7 +363,7 @@ class Supervisor:
             self._reported_s[index] = now_s
             running.trim_log()
             totals = running.totals
-            yield self._said(
+            yield self._envelope(
                 Progress(
                     executions=totals.executions,
                     executions_per_s=round(running.rate(), 1),
@@ -399,15 +401,15 @@ class Supervisor:
         if self._stop.requested:
             end_s = min(end_s, time.monotonic() + RESERVE_S)
         for job, found in self._findings.judge(self._trials.finish(end_s)):
-            yield self._said(found, job)
+            yield self._envelope(found, job)
 
-    def _last_words(self) -> Iterator[Said]:
+    def _final_results(self) -> Iterator[Said]:
         for index, running in enumerate(self._jobs):
             if running.started:  # results from before a job's error are still valid
-                yield from (self._said(test, running.job) for test in running.tally.finished())
+                yield from (self._envelope(test, running.job) for test in running.tally.finished())
             if running.started and running.refused is None:
-                yield self._said(job_finished(self._places, index, self._findings), running.job)
+                yield self._envelope(job_finished(self._places, index, self._findings), running.job)
 
-    def _said(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
+    def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
         """Wrap an event that happened `ago_s` seconds ago in its envelope."""
         return Said(self._options.run, time.time() - ago_s, job.name if job else None, event)

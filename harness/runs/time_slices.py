@@ -10,7 +10,7 @@ from fuzzfarm.harness.workers import scheduler
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Turn:
+class _Slice:
     began_s: float
     discovered: int
     pull: float
@@ -27,7 +27,7 @@ class Turns:
         """
         self._slice_s = slice_s
         self._accounts = [scheduler.Account(weight) for weight in weights]
-        self._turns: dict[int, _Turn] = {}
+        self._slices: dict[int, _Slice] = {}
 
     def next(self, waiting: Sequence[int]) -> int | None:
         """Return the index of the waiting job that runs next."""
@@ -36,33 +36,33 @@ class Turns:
     def begin(self, index: int, discovered: int) -> None:
         """Begin a time slice for the job, which has found `discovered` features so far."""
         pull = scheduler.pulls(self._accounts)[index]
-        self._turns[index] = _Turn(time.monotonic(), discovered, pull)
+        self._slices[index] = _Slice(time.monotonic(), discovered, pull)
 
     def has(self, index: int) -> bool:
         """Return whether the job has a time slice in progress."""
-        return index in self._turns
+        return index in self._slices
 
     def is_over(self, index: int) -> bool:
         """Return whether the job has used up its time slice."""
-        turn = self._turns.get(index)
+        current = self._slices.get(index)
         slice_s = min(max(self._accounts[index].ran_s, scheduler.FIRST_S), self._slice_s)
-        return turn is None or time.monotonic() - turn.began_s >= slice_s
+        return current is None or time.monotonic() - current.began_s >= slice_s
 
     def end(self, index: int, discovered: int) -> None:
         """End the job's time slice, and charge the time to its account."""
-        turn = self._turns.pop(index, None)
-        if turn is not None:
+        current = self._slices.pop(index, None)
+        if current is not None:
             self._accounts[index] = scheduler.charge(
                 self._accounts[index],
-                time.monotonic() - turn.began_s,
-                max(discovered - turn.discovered, 0),
-                turn.pull,
+                time.monotonic() - current.began_s,
+                max(discovered - current.discovered, 0),
+                current.pull,
             )
 
     def ran_s(self, index: int) -> float:
         """Return the seconds that the job has run so far."""
-        turn = self._turns.get(index)
-        now = time.monotonic() - turn.began_s if turn is not None else 0.0
+        current = self._slices.get(index)
+        now = time.monotonic() - current.began_s if current is not None else 0.0
         return self._accounts[index].ran_s + now
 
     def share(self, index: int) -> float:

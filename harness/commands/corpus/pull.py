@@ -39,34 +39,36 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
     store = open_home(home or default_root())
     opened = [open_place(place) for place in places]
 
-    def tell(came: Pulled) -> None:
-        for problem in came.problems:
+    def tell(result: Pulled) -> None:
+        for problem in result.problems:
             click.echo(problem, err=True)
-        if not came.found and not came.problems:
-            click.echo(f"{came.place} has no corpus", err=True)
+        if not result.found and not result.problems:
+            click.echo(f"{result.place} has no corpus", err=True)
 
-    came = pull(store, opened, tell)
-    nothing_yet = first and not came.found and not came.problems
-    code = 0 if came.whole or nothing_yet else SHRUNK
+    result = pull(store, opened, tell)
+    nothing_yet = first and not result.found and not result.problems
+    code = 0 if result.whole or nothing_yet else SHRUNK
     if as_json:
-        record = dataclasses.asdict(came)
+        record = dataclasses.asdict(result)
         click.echo(json.dumps({**record, "exit_code": code}, indent=2))
-    elif came.found:
-        click.echo(f"{came.place}: restored {came.restored:,} inputs, {came.new:,} of them new")
+    elif result.found:
+        click.echo(
+            f"{result.place}: restored {result.restored:,} inputs, {result.new:,} of them new"
+        )
     if code:
-        click.echo(f"fuzz: {_alarm(came)}", err=True)
+        click.echo(f"fuzz: {_failure_message(result)}", err=True)
     return code
 
 
-def _alarm(came: Pulled) -> str:
+def _failure_message(result: Pulled) -> str:
     """Return the message that explains which inputs are missing and what to do about it."""
-    if not came.found:
+    if not result.found:
         return (
             "no corpus was restored: add a fallback remote as a further argument, or pass "
             "--first if nothing has been pushed yet"
         )
     return (
-        f"{came.place}: only {came.restored:,} of {came.expected:,} inputs were restored "
-        f"({came.lost:,} unreadable, {came.shrunk:,} missing): run `fuzz corpus push` to repair "
-        "the remote with the local inputs"
+        f"{result.place}: only {result.restored:,} of {result.expected:,} inputs were restored "
+        f"({result.lost:,} unreadable, {result.shrunk:,} missing): run `fuzz corpus push` to "
+        "repair the remote with the local inputs"
     )

@@ -35,8 +35,8 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
     from fuzzfarm.harness.archive.remote import open_place
 
     store = find_home(home or default_root())
-    there = open_place(place)
-    pushed = Push(store, there, prune=prune).run()
+    remote = open_place(place)
+    pushed = Push(store, remote, prune=prune).run()
     for problem in pushed.problems:
         click.echo(f"{problem}; the pack was left unchanged", err=True)
     if pushed.left_out:
@@ -44,7 +44,7 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
             f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True
         )
     if as_json:
-        click.echo(json.dumps({"place": there.label, **dataclasses.asdict(pushed)}, indent=2))
+        click.echo(json.dumps({"place": remote.label, **dataclasses.asdict(pushed)}, indent=2))
         return
     gone = f", {pushed.removed:,} removed" if pushed.removed else ""
-    click.echo(f"{there.label} has {pushed.there:,} inputs: {pushed.sent:,} uploaded{gone}")
+    click.echo(f"{remote.label} has {pushed.there:,} inputs: {pushed.sent:,} uploaded{gone}")

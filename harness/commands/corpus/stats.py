@@ -43,17 +43,17 @@ def _lines(item: Stats) -> list[str]:
     name = f"{item.target}:{item.check}"
     if item.first_s is None or item.last_s is None:
         return [f"{name}: no inputs"]
-    aside = f"; {item.damaged:,} damaged files set aside" if item.damaged else ""
+    damaged = f"; {item.damaged:,} damaged files set aside" if item.damaged else ""
     head = (
         f"{name}: {item.inputs:,} inputs, {item.size_bytes:,} bytes, added from "
-        f"{_day(item.first_s)} to {_day(item.last_s)}{aside}"
+        f"{_day(item.first_s)} to {_day(item.last_s)}{damaged}"
     )
     return [
         head,
         *(
-            f"  {ledger}: {needed:,} inputs add coverage, {item.unmeasured[ledger]:,} not yet "
-            f"measured, {item.spent[ledger]:,} excluded after failing"
-            for ledger, needed in item.needed.items()
+            f"  {subject}: {needed:,} inputs add coverage, {item.unmeasured[subject]:,} not yet "
+            f"measured, {item.spent[subject]:,} excluded after failing"
+            for subject, needed in item.needed.items()
         ),
     ]
 
