@@ -79,6 +79,7 @@ def _spec(
         ledger=str(ledger),
         deadly=passed_over,
         measure=True,
+        writable=(str(scratch),),  # the worker creates a lock file next to its corpus index
     )
 
 
