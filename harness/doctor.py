@@ -1,4 +1,4 @@
-"""Examines what a run needs: interpreter, engine, tools, machine, home and subjects."""
+"""Checks the prerequisites of a run: Python, atheris, tools, machine, storage and subjects."""
 
 from __future__ import annotations
 
@@ -25,8 +25,11 @@ IMPORT_TIMEOUT_S = 60.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing examined; `state` is `ok`, `missing` or `broken`. Without what is `required`,
-    the farm's own targets cannot run by default."""
+    """The result of one `fuzz doctor` check.
+
+    `state` is `ok`, `missing` or `broken`. An item is `required` if the built-in targets cannot run
+    on their default subjects without it.
+    """
 
     what: str
     state: str
@@ -36,7 +39,7 @@ class Finding:
 
 
 def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
-    """Findings of `fuzz doctor`, in its order."""
+    """Run all checks of `fuzz doctor`, and return their results in the order of the output."""
     return [
         _python(),
         _engine(),
@@ -50,7 +53,10 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
 
 
 def of_subjects(registry: Registry) -> list[Finding]:
-    """Whether the requirements of each subject are met; a built-in target's default is required."""
+    """Check whether the requirements of each subject are met.
+
+    Only the default subject of a built-in target counts as required.
+    """
     findings = []
     for found in registry.found.values():
         for number, (name, subject) in enumerate(found.target.subjects.items()):
@@ -62,29 +68,29 @@ def of_subjects(registry: Registry) -> list[Finding]:
                 findings.append(Finding(what, "missing", detail, required=required))
                 continue
             version = requirements.installed(subject.package) if subject.package else None
-            detail = f"{subject.package} {version}" if version else "in the target"
+            detail = f"{subject.package} {version}" if version else "no package needed"
             findings.append(Finding(what, "ok", detail, required=required))
     return findings
 
 
 def of_home(home: pathlib.Path) -> list[Finding]:
-    """Whether the farm can write its state to `home`, which need not exist, and has space there."""
-    there = next(folder for folder in (home, *home.absolute().parents) if folder.exists())
-    writable = there.is_dir() and os.access(there, os.W_OK | os.X_OK)
-    free = shutil.disk_usage(there).free
+    """Check that the state directory, which need not exist yet, is writable and has free space."""
+    existing = next(folder for folder in (home, *home.absolute().parents) if folder.exists())
+    writable = existing.is_dir() and os.access(existing, os.W_OK | os.X_OK)
+    free = shutil.disk_usage(existing).free
     return [
         Finding(
             "home",
             "ok" if writable else "missing",
-            f"{home} is {'writable' if writable else 'not writable'}",
-            "" if writable else "choose another with --home or FUZZ_HOME",
+            f"the state directory {home} is {'writable' if writable else 'not writable'}",
+            "" if writable else "choose another directory with --home or FUZZ_HOME",
             required=True,
         ),
         Finding(
             "disk",
             "ok" if free >= MIN_DISK_BYTES else "missing",
             f"{free / GIB:.1f} GiB free",
-            "" if free >= MIN_DISK_BYTES else "free some space, or choose another --home",
+            "" if free >= MIN_DISK_BYTES else "free some space, or choose another disk with --home",
         ),
     ]
 
@@ -114,7 +120,7 @@ def of_sandbox() -> list[Finding]:
 
 
 def _succeeds(program: str) -> bool:
-    """Return whether a Python program that changes its process for good runs without an error."""
+    """Return whether a Python program succeeds in a child process, which it may alter freely."""
     try:
         done = subprocess.run(
             [sys.executable, "-P", "-c", program],
@@ -133,12 +139,15 @@ def _python() -> Finding:
     ours = platform.python_implementation() == "CPython" and sys.platform == "linux"
     detail = f"{platform.python_implementation()} {platform.python_version()} on "
     detail += f"{platform.system()} {platform.machine()}"
-    remedy = "" if ours else "the farm needs CPython on Linux"
+    remedy = "" if ours else "fuzzfarm needs CPython on Linux"
     return Finding("python", "ok" if ours else "missing", detail, remedy, required=True)
 
 
 def _engine() -> Finding:
-    """Atheris is imported in a process of its own: it loads native code and changes the process."""
+    """Check that atheris can be imported.
+
+    The import runs in a child process, because it loads native code and alters the process.
+    """
     version = requirements.installed("atheris")
     if version is None:
         return Finding("atheris", "missing", "not installed", "pip install atheris", required=True)
@@ -153,7 +162,7 @@ def _engine() -> Finding:
             check=False,
         )
     except subprocess.TimeoutExpired:
-        reason = f"its import takes more than {IMPORT_TIMEOUT_S:.0f} s"
+        reason = f"the import took more than {IMPORT_TIMEOUT_S:.0f} s"
     else:
         if done.returncode == 0:
             return Finding("atheris", "ok", version, required=True)
@@ -176,12 +185,12 @@ def _machine() -> list[Finding]:
     memory = memory_bytes()
     enough = memory >= MIN_MEMORY_BYTES
     return [
-        Finding("cores", "ok", f"{cores} to use"),
+        Finding("cores", "ok", f"{cores} available"),
         Finding(
             "memory",
             "ok" if enough else "missing",
             f"{memory / GIB:.1f} GiB",
-            "" if enough else f"a worker may want {MIN_MEMORY_BYTES / GIB:.0f} GiB",
+            "" if enough else f"a worker may need up to {MIN_MEMORY_BYTES / GIB:.0f} GiB",
         ),
     ]
 
@@ -189,9 +198,9 @@ def _machine() -> list[Finding]:
 def memory_bytes(
     limit_file: pathlib.Path = pathlib.Path("/sys/fs/cgroup/memory.max"),
 ) -> int:
-    """Memory that this process may use: the machine's, or less when a container limits it."""
+    """Return the memory that this process may use: all of it, or the container's lower limit."""
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     try:
         return min(memory, int(limit_file.read_text(encoding="ascii")))
-    except (OSError, ValueError):  # no such limit: no file, or the word `max`
+    except (OSError, ValueError):  # there is no limit: the file is absent or contains `max`
         return memory

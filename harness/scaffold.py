@@ -1,4 +1,4 @@
-"""Writes a first target into a user's project: a working sample, to be replaced piece by piece."""
+"""Generates a working sample target in the user's project, for `fuzz new`."""
 
 from __future__ import annotations
 
@@ -25,26 +25,30 @@ TEMPLATES = {
     "corpus/dictionary.txt": "dictionary.txt",
     "tests/test_{name}_contract.py": "test_contract.py.txt",
 }
-"""Path in the target's folder → template; `$name` and `$module` are filled in."""
+"""The template for each file of a new target. `$name` and `$module` are substituted in it."""
 SEEDS = {"one": b"3:abc,", "two": b"0:,5:hello,"}
-PACKAGE = '"""Targets of this project for the farm: every package in here is one."""\n'
+PACKAGE = '"""The fuzzfarm targets of this project. Each subpackage is one target."""\n'
 
 
 def check_name(name: str, registry: Registry) -> None:
-    """FarmError when no target can be called `name`, or one already is."""
+    """Raise FarmError if `name` is not a valid target name or is already taken."""
     if NAME.fullmatch(name) is None or keyword.iskeyword(name) or name in ("tests", "corpus"):
         raise FarmError(
-            f"{name!r} cannot name a target: use a letter and then a-z, 0-9 or _, "
-            "and no word of Python's, e.g. 'fuzz new cron'"
+            f"{name!r} is not a valid target name: use a-z, 0-9 and _, start with a letter, and "
+            "avoid Python keywords, 'tests' and 'corpus', e.g. 'fuzz new cron'"
         )
     taken = registry.found.get(name)
     if taken is not None:
-        raise FarmError(f"there is a target {name!r} already, in {taken.folder}: choose another")
+        raise FarmError(
+            f"the target {name!r} already exists in {taken.folder}: choose another name"
+        )
 
 
 def project_file(start: pathlib.Path) -> pathlib.Path:
-    """The `pyproject.toml` that names the targets: the one with `[tool.fuzzfarm]`, else the
-    nearest, else a new one in `start`."""
+    """Return the `pyproject.toml` in which to register a new target.
+
+    This is the file with `[tool.fuzzfarm]`, or else the nearest one, or else a new one in `start`.
+    """
     configured = find_project(start)
     if configured is not None:
         return configured[0]
@@ -54,20 +58,23 @@ def project_file(start: pathlib.Path) -> pathlib.Path:
 
 
 def module_of(package: str, project: pathlib.Path) -> str:
-    """Dotted name of the folder `package` below `project`; FarmError when it cannot be one."""
+    """Return the dotted module name of the folder `package` in `project`.
+
+    Raise FarmError if that folder cannot be used for targets.
+    """
     path = pathlib.PurePosixPath(package)
     parts = path.parts[1:] if path.parts[:1] == ("src",) else path.parts
     fine = all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
     if not parts or not fine or parts[0] == FARM or parts[0] in sys.stdlib_module_names:
         raise FarmError(
-            f"--package {package!r} cannot hold targets: name a folder below {project} that Python "
-            f"can import and that hides none of its or the farm's modules, e.g. fuzz_targets"
+            f"--package {package!r} cannot be used for targets: name an importable folder in "
+            f"{project} that does not shadow fuzzfarm or a standard module, e.g. fuzz_targets"
         )
     for parent in path.parents:
         if (project / parent / "__init__.py").is_file():
             raise FarmError(
-                f"--package {package!r} lies in the package {parent}, which would be imported "
-                "before it can be instrumented: choose a folder outside of it, e.g. fuzz_targets"
+                f"--package {package!r} is inside the package {parent}, which would be imported "
+                "before it can be instrumented: choose a folder outside it, e.g. fuzz_targets"
             )
     if (project / path).exists() and not (project / path).is_dir():
         raise FarmError(f"--package {package!r} is a file: name a folder, e.g. fuzz_targets")
@@ -75,22 +82,23 @@ def module_of(package: str, project: pathlib.Path) -> str:
 
 
 def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
-    """Write target `name` into the folder `package`, importable as `module`; returns its folder.
+    """Create the target `name` in the folder `package`, and return the target's folder.
 
-    FarmError when the folder is there already: nothing is ever overwritten.
+    `module` is the import name of `package`. Raise FarmError if the target's folder already exists,
+    so that nothing is overwritten.
     """
     folder = package / name
     if folder.exists():
-        raise FarmError(f"{folder} exists already: choose another name, or remove it")
+        raise FarmError(f"{folder} already exists: choose another name, or remove it")
     if _defines_target(package / "__init__.py"):
-        raise FarmError(f"{package} is a target itself: choose another folder with --package")
-    words = {"name": name, "module": f"{module}.{name}"}
+        raise FarmError(f"{package} is itself a target: choose another folder with --package")
+    substitutions = {"name": name, "module": f"{module}.{name}"}
     templates = importlib.resources.files("fuzzfarm.harness") / "templates"
     for path, template in TEMPLATES.items():
         text = (templates / template).read_text(encoding="utf-8")
         file = folder / path.format(name=name)
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(string.Template(text).substitute(words), encoding="utf-8")
+        file.write_text(string.Template(text).substitute(substitutions), encoding="utf-8")
     for seed, content in SEEDS.items():
         file = folder / "corpus" / "seeds" / seed
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -105,9 +113,10 @@ def _defines_target(file: pathlib.Path) -> bool:
 
 
 def register(file: pathlib.Path, module: str) -> str | None:
-    """Name `module` in the project's file `file`; None when it does now, else the line to write.
+    """Add `module` to the targets in the project file, and return None once it is listed there.
 
-    A table that is not there is appended; one that is there is the user's to edit.
+    A missing `[tool.fuzzfarm]` table is appended. An existing table is never edited; the function
+    then returns the line that the user has to add.
     """
     data = file.read_bytes() if file.exists() else b""
     text = text_of(data)

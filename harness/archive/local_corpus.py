@@ -1,4 +1,4 @@
-"""The corpora that a home keeps, as files and ledgers: what is there, and how more is taken in."""
+"""Reads the corpora and corpus indexes of a state directory, and imports inputs into them."""
 
 from __future__ import annotations
 
@@ -31,15 +31,15 @@ _SHA256 = re.compile(r"[0-9a-f]{64}")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class File:
-    """An input of a corpus as the file system sees it."""
+    """The size and modification time of a corpus input."""
 
     size_bytes: int
     time_s: float
-    """When it was written, Unix seconds."""
+    """The Unix time at which the input was written."""
 
 
 def keys(home: Home) -> list[Key]:
-    """The corpora of a home that have a folder, in order."""
+    """Return the sorted keys of the corpora that have a folder in the state directory."""
     targets = _folders(home.root / "corpus")
     found = (Key(target.name, check.name) for target in targets for check in _folders(target))
     return sorted(key for key in found if is_folder(key.target) and is_folder(key.check))
@@ -52,7 +52,7 @@ def _folders(path: pathlib.Path) -> list[pathlib.Path]:
 
 
 def files(home: Home, key: Key) -> dict[str, File]:
-    """The inputs of a corpus by name; what a run has not taken in yet is none."""
+    """Return the inputs of a corpus by name, ignoring files not yet named by their SHA-256."""
     found: dict[str, File] = {}
     with contextlib.suppress(FileNotFoundError), os.scandir(folder(home, key)) as entries:
         for entry in entries:
@@ -65,17 +65,17 @@ def files(home: Home, key: Key) -> dict[str, File]:
 
 
 def folder(home: Home, key: Key) -> pathlib.Path:
-    """Folder with the inputs of a corpus."""
+    """Return the folder that contains the inputs of a corpus."""
     return home.corpus(key.target, key.check)
 
 
 def claims(home: Home, key: Key) -> pathlib.Path:
-    """Folder with the ledgers of a corpus, one for each subject."""
+    """Return the folder that contains the indexes of a corpus, one for each subject."""
     return folder(home, key).parent / ".claims" / key.check
 
 
 def ledgers(home: Home, key: Key) -> dict[str, Mapping[str, str]]:
-    """Verdicts on the inputs of a corpus: by name of the subject's ledger, then of the input."""
+    """Return the verdicts on the inputs of a corpus, by corpus index and then by input name."""
     with contextlib.suppress(FileNotFoundError):
         return {
             path.name: _verdicts(path)
@@ -91,17 +91,17 @@ def _verdicts(path: pathlib.Path) -> Mapping[str, str]:
     return ledger.verdicts
 
 
-def letters(told: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
-    """Letters for the verdicts on one input, by name of the ledger, as a pack has them."""
+def letters(indexes: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
+    """Return each corpus index's verdict on one input, as the character that a pack stores."""
     return {
         ledger: verdicts[name] or CLAIMED_LETTER
-        for ledger, verdicts in told.items()
+        for ledger, verdicts in indexes.items()
         if name in verdicts
     }
 
 
 def content(home: Home, key: Key, name: str) -> bytes | None:
-    """An input; None when it is gone, damaged, or too large to travel."""
+    """Return an input's content, or None if it is missing, damaged or too large for a pack."""
     try:
         data = read_plain(os.fspath(folder(home, key) / name), INPUT_BYTES)
     except OSError:
@@ -110,9 +110,9 @@ def content(home: Home, key: Key, name: str) -> bytes | None:
 
 
 def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
-    """Store an input under its name, the SHA-256 of `data`; whether it was new.
+    """Store an input at `path`, which is named by its SHA-256, and return whether it was new.
 
-    `time_s`: when it was first written, Unix seconds, if that was before now.
+    If given, `time_s` is the Unix time at which the input was first written.
     """
     if path.exists():
         return False
@@ -124,33 +124,33 @@ def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
 
 
 class Intake:
-    """Takes inputs with their verdicts into the corpora of a home; `close` it at the end.
+    """An importer of inputs and their verdicts into a state directory. Call `close` at the end.
 
-    What this home measured itself counts more than what others did, and an input that it measured
-    and removed is not brought back.
+    Local measurements take precedence over imported ones. An input that was measured and removed
+    locally is not restored.
     """
 
     def __init__(self, home: Home) -> None:
         self._home = home
         self._ledgers: dict[Key, dict[str, Mapping[str, str]]] = {}
         self._names: dict[Key, set[str]] = {}
-        self._said: dict[Key, dict[str, dict[str, str]]] = {}
-        """New verdicts as letters, by corpus, ledger and input."""
+        self._new_verdicts: dict[Key, dict[str, dict[str, str]]] = {}
+        """The new verdicts as characters, by corpus, corpus index and input."""
         self.new = self.new_bytes = 0
-        """Inputs that this home did not have, and their size."""
+        """The number and total size of the inputs that were new."""
 
     def has(self, key: Key, name: str) -> bool:
-        """Whether nothing would be gained by the input."""
+        """Return whether the input is already stored, or is known to add no coverage."""
         if key not in self._names:
             self._names[key] = set(files(self._home, key))
             self._ledgers[key] = ledgers(self._home, key)
         if name in self._names[key]:
             return True
-        told = [said[name] for said in self._ledgers[key].values() if name in said]
-        return bool(told) and all(verdict == IDLE for verdict in told)
+        verdicts = [index[name] for index in self._ledgers[key].values() if name in index]
+        return bool(verdicts) and all(verdict == IDLE for verdict in verdicts)
 
     def take(self, item: Item) -> None:
-        """Store an input, whose content fits its name, unless it is known."""
+        """Store an input unless it is known, and merge its verdicts. Its hash must be verified."""
         known = self.has(item.key, item.name)
         if item.data is not None and not known:
             path = folder(self._home, item.key) / item.name
@@ -159,31 +159,31 @@ class Intake:
                 self.new_bytes += len(item.data)
             self._names[item.key].add(item.name)
         for ledger, letter in item.verdicts.items():
-            said = self._said.setdefault(item.key, {}).setdefault(ledger, {})
+            pending = self._new_verdicts.setdefault(item.key, {}).setdefault(ledger, {})
             own = self._ledgers[item.key].get(ledger, {}).get(item.name)
-            least = said.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
+            least = pending.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
             if not own and WEIGHT[letter] > WEIGHT[least]:
-                said[item.name] = letter
+                pending[item.name] = letter
 
     def close(self) -> None:
-        """Write the verdicts down."""
-        for key, said in self._said.items():
-            place = Claims(claims(self._home, key))
-            place.prepare()
-            with place.locked_if_free():
-                for ledger, told in said.items():
+        """Write the new verdicts to the corpus indexes."""
+        for key, by_index in self._new_verdicts.items():
+            indexes = Claims(claims(self._home, key))
+            indexes.prepare()
+            with indexes.locked_if_free():
+                for ledger, chars in by_index.items():
                     verdicts = {
                         name: CLAIMED if letter == CLAIMED_LETTER else letter
-                        for name, letter in told.items()
+                        for name, letter in chars.items()
                     }
                     Ledger(claims(self._home, key) / ledger).write(verdicts)
-        self._said.clear()
+        self._new_verdicts.clear()
 
 
 def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
-    """These inputs of a corpus with their verdicts; those that cannot travel are left out."""
-    there, told = files(home, key), ledgers(home, key)
+    """Yield the named inputs with their verdicts, skipping missing, damaged and oversized ones."""
+    stored, indexes = files(home, key), ledgers(home, key)
     for name in names:
-        data = content(home, key, name) if name in there else None
+        data = content(home, key, name) if name in stored else None
         if data is not None:
-            yield Item(key, name, data, int(there[name].time_s), letters(told, name))
+            yield Item(key, name, data, int(stored[name].time_s), letters(indexes, name))

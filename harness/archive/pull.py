@@ -1,4 +1,4 @@
-"""Brings a corpus back from the places where runs left it, and tells whether all of it came."""
+"""Restores a corpus from remotes, and reports whether it is complete."""
 
 from __future__ import annotations
 
@@ -23,20 +23,21 @@ from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, told
 from fuzzfarm.harness.home import Home
 
 TRIES: Final = 10
-"""Number of times that a place is looked at again because its packs are being merged."""
+"""The maximum number of times that a remote is listed while another writer merges its packs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pulled:
-    """Outcome of a pull from one place, in inputs.
+    """The result of a pull from one remote, as numbers of inputs.
 
-    `expected` are those that the place has or remembers, `restored` those that are here now.
-    The rest is `lost`, when a pack names them and cannot be read, or `shrunk`: no pack has them.
+    `expected` counts the inputs that the remote contains or has recorded, and `restored` counts
+    those that were received. The others are `lost` if they are in an unreadable pack, and `shrunk`
+    if they are in no pack.
     """
 
     place: str
     found: bool = False
-    """Whether there was a corpus at all, be it an empty one."""
+    """Whether the remote had a corpus, even an empty one."""
     expected: int = 0
     restored: int = 0
     new: int = 0
@@ -46,42 +47,42 @@ class Pulled:
 
     @property
     def whole(self) -> bool:
-        """Whether there was a corpus, and all of it came."""
+        """Whether the remote had a corpus and all of it was restored."""
         return self.found and not (self.lost or self.shrunk or self.problems)
 
 
 def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) -> Pulled:
-    """Take in the first place that gives all that it should; `tell` hears of each that was tried.
+    """Pull from each remote until one has a complete corpus, and call `tell` with each result.
 
-    Where none does, what came of all of them counts together.
+    If no remote is complete, return the best result, with the new inputs of all remotes added up.
     """
     tried: list[Pulled] = []
     for place in places:
-        came = _Pull(home, place).run()
-        tell(came)
-        if came.whole:
-            return came
-        tried.append(came)
-    best = max(tried, key=lambda came: (came.found, came.restored))
-    return dataclasses.replace(best, new=sum(came.new for came in tried))
+        result = _Pull(home, place).run()
+        tell(result)
+        if result.whole:
+            return result
+        tried.append(result)
+    best = max(tried, key=lambda result: (result.found, result.restored))
+    return dataclasses.replace(best, new=sum(result.new for result in tried))
 
 
 class _Pull:
-    """One pull from one place."""
+    """One pull from one remote."""
 
     def __init__(self, home: Home, place: Place) -> None:
         self._home = home
         self._held = Holdings(place)
         self._intake = Intake(home)
         self._known = imported_packs.read(home)
-        self._came: set[tuple[Key, str]] = set()
+        self._restored: set[tuple[Key, str]] = set()
         self._named: set[tuple[Key, str]] = set()
         self._done: set[str] = set()
         self._tally: Tally | None = None
         self._problems: dict[str, DamagedError] = {}
 
     def run(self) -> Pulled:
-        """Take in what the place has; when it stops answering, what came until then."""
+        """Import the remote's packs. If the remote becomes unreachable, keep what has arrived."""
         broken: tuple[str, ...] = ()
         try:
             self._take_until_quiet()
@@ -94,15 +95,15 @@ class _Pull:
             self._held.place.label,
             found=bool(self._held.packs or self._tally),
             expected=len(self._named) + shrunk,
-            restored=len(self._came),
+            restored=len(self._restored),
             new=self._intake.new,
-            lost=len(self._named - self._came),
+            lost=len(self._named - self._restored),
             shrunk=shrunk,
             problems=(*told(self._held.place, self._problems), *broken),
         )
 
     def _take_until_quiet(self) -> None:
-        """Look again while a writer may have replaced packs since they were listed."""
+        """Import the packs, and repeat while a writer may have replaced some since the listing."""
         before = None
         for _ in range(TRIES):
             self._held.look()
@@ -114,13 +115,13 @@ class _Pull:
             before = now
 
     def _shrunk(self) -> int:
-        """Number of inputs that the packs name less than the place remembers."""
+        """Return how many fewer inputs the packs list than the remote's tally records."""
         remembered = self._tally.inputs if self._tally else {}
         named = collections.Counter(key for key, _ in self._named)
         return sum(max(number - named[key], 0) for key, number in remembered.items())
 
     def _take_all(self) -> None:
-        """Take in each pack that was not; a damaged one is read twice, as lines fail too."""
+        """Import each remaining pack. A damaged one is read twice, in case the transfer failed."""
         for name in [name for name in self._held.packs if name not in self._done]:
             for _ in range(2):
                 try:
@@ -130,7 +131,7 @@ class _Pull:
                 except DamagedError as error:
                     self._problems[name] = error
                 except GoneError:
-                    break  # its inputs are in a new one, which the next look finds
+                    break  # its inputs are in a new pack, which the next listing finds
             else:
                 self._done.add(name)
 
@@ -139,7 +140,7 @@ class _Pull:
             index = self._held.index(name)
             if all(self._intake.has(key, inner) for key, inner in contents(index)):
                 self._named.update(contents(index))
-                self._came.update(contents(index))
+                self._restored.update(contents(index))
                 self._done.add(name)
                 return
         pack = self._held.read(name)
@@ -148,11 +149,11 @@ class _Pull:
         for item in items_of(pack, index):
             self._intake.take(item)
             if item.data is not None:
-                self._came.add((item.key, item.name))
+                self._restored.add((item.key, item.name))
         self._done.add(name)
 
     def _note(self) -> None:
-        """Write down which packs this home has taken in; a later version will read its own."""
+        """Record the imported packs. Packs of a newer format are left for a newer fuzzfarm."""
         damaged = {
             name for name, error in self._problems.items() if not isinstance(error, LaterError)
         }

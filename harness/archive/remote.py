@@ -1,4 +1,4 @@
-"""Place of packs between runs: a folder, or a bucket of an S3-compatible server."""
+"""Corpus remotes, which store packs between runs: a folder or an S3-compatible bucket."""
 
 from __future__ import annotations
 
@@ -13,37 +13,40 @@ from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
-POSSIBLE = "a place is a folder, or s3://BUCKET/PREFIX"
+POSSIBLE = "a corpus remote must be a folder or s3://BUCKET/PREFIX"
 
 
 class Place(Protocol):
-    """A flat set of objects, each written once and whole. UnreachableError where it refuses."""
+    """A corpus remote: a flat set of objects, each of which is written once and atomically.
+
+    The methods raise UnreachableError if the remote cannot be accessed.
+    """
 
     label: str
-    """Name of the place in messages."""
+    """The name of the remote in messages."""
 
     def sizes(self) -> Mapping[str, int]:
-        """The objects that are there now, by name, with their sizes in bytes."""
+        """Return the size in bytes of each object, by name."""
 
     def read(self, name: str) -> bytes:
-        """All of an object; GoneError when it is gone."""
+        """Return the content of an object. Raise GoneError if it does not exist."""
 
     def write(self, name: str, data: bytes) -> None:
         """Store a new object."""
 
     def remove(self, names: Iterable[str]) -> None:
-        """Remove objects; those that are gone already are no mistake."""
+        """Remove objects, and ignore those that do not exist."""
 
 
 class Folder:
-    """The place that is a folder of this machine, made with the first object."""
+    """A remote in a local folder, which is created when the first object is written."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self.label = os.fspath(path)
         self._path = path
 
     def sizes(self) -> Mapping[str, int]:
-        """Plain files by name; none when there is no folder."""
+        """Return the size of each regular file by name, or nothing if the folder does not exist."""
         try:
             with os.scandir(self._path) as found:
                 return {
@@ -54,47 +57,50 @@ class Folder:
         except FileNotFoundError:
             return {}
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def read(self, name: str) -> bytes:
-        """The content of a file."""
+        """Return the content of a file."""
         try:
             return (self._path / name).read_bytes()
         except FileNotFoundError as error:
             raise GoneError(name) from error
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def write(self, name: str, data: bytes) -> None:
-        """A new file, seen whole or not at all."""
+        """Write a new file atomically."""
         try:
             self._path.mkdir(parents=True, exist_ok=True)
             write_atomic(self._path / name, data)
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
-        """Unlink files."""
+        """Remove the named files."""
         try:
             for name in names:
                 (self._path / name).unlink(missing_ok=True)
         except OSError as error:
-            raise self._refuses(error) from error
+            raise self._unreachable(error) from error
 
-    def _refuses(self, error: OSError) -> UnreachableError:
+    def _unreachable(self, error: OSError) -> UnreachableError:
         return UnreachableError(f"{self.label}: {error.strerror or error}; {POSSIBLE}")
 
 
 def open_place(text: str) -> Place:
-    """The place that a person named; nothing is asked of it yet.
+    """Return the remote that `text` names, without connecting to it.
 
-    FarmError for what is none, MissingError when a package is missing that speaks to it.
+    Raise FarmError if `text` is not a valid remote, and MissingError if its client library is not
+    installed.
     """
     if text.startswith(SCHEME):
         return Bucket(text)
     if not text or "\0" in text or re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", text):
-        raise FarmError(f"{text!r} is no place for a corpus: {POSSIBLE}")
+        raise FarmError(f"{text!r} is not valid: {POSSIBLE}")
     path = pathlib.Path(text).expanduser()
     if (path / "corpus").is_dir():
-        raise FarmError(f"{text} is a home, not a place for packs: fuzz corpus merge {text}")
+        raise FarmError(
+            f"{text} is a state directory, not a corpus remote: use `fuzz corpus merge {text}`"
+        )
     return Folder(path)

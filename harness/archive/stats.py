@@ -1,4 +1,4 @@
-"""Numbers of what a home keeps of each check."""
+"""Computes statistics for the corpus of each check."""
 
 from __future__ import annotations
 
@@ -14,31 +14,31 @@ from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED, SPENT
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Stats:
-    """One corpus; what depends on the subject is by the name of its ledger."""
+    """The statistics of one corpus. The mappings are keyed by the name of a subject's index."""
 
     target: str
     check: str
     inputs: int
     size_bytes: int
     first_s: float | None
-    """When the oldest input was written, Unix seconds; None where there is none."""
+    """The Unix time at which the oldest input was written, or None if there are no inputs."""
     last_s: float | None
     needed: Mapping[str, int]
-    """Inputs that reach something for the subject that no other does."""
+    """The number of inputs that add coverage for each subject."""
     unmeasured: Mapping[str, int]
     spent: Mapping[str, int]
-    """Inputs kept apart for the subject, because they failed."""
+    """The number of inputs that each subject excludes because they failed."""
     damaged: int
-    """Files that were no inputs, and were set aside for a person."""
+    """The number of invalid files that were set aside for manual inspection."""
 
 
 def of(home: Home, key: Key) -> Stats:
-    """The numbers of one corpus of a home."""
+    """Return the statistics of one corpus in a state directory."""
     files = local_corpus.files(home, key)
-    told = local_corpus.ledgers(home, key)
+    indexes = local_corpus.ledgers(home, key)
     counts = {
-        ledger: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
-        for ledger, verdicts in sorted(told.items())
+        subject: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
+        for subject, verdicts in sorted(indexes.items())
     }
     times = [file.time_s for file in files.values()]
     aside = home.set_aside / "corpus" / key.target / key.check
@@ -49,8 +49,8 @@ def of(home: Home, key: Key) -> Stats:
         size_bytes=sum(file.size_bytes for file in files.values()),
         first_s=min(times, default=None),
         last_s=max(times, default=None),
-        needed={ledger: count[NEEDED] for ledger, count in counts.items()},
-        unmeasured={ledger: count[CLAIMED] for ledger, count in counts.items()},
-        spent={ledger: count[SPENT] for ledger, count in counts.items()},
+        needed={subject: count[NEEDED] for subject, count in counts.items()},
+        unmeasured={subject: count[CLAIMED] for subject, count in counts.items()},
+        spent={subject: count[SPENT] for subject, count in counts.items()},
         damaged=len(list(aside.iterdir())) if aside.is_dir() else 0,
     )

@@ -1,4 +1,4 @@
-"""The home in which a gate works: it knows what the real one knows, and changes nothing there."""
+"""The gate's own state directory, which starts from the real one and leaves it unchanged."""
 
 from __future__ import annotations
 
@@ -15,18 +15,19 @@ from fuzzfarm.harness.home import Home, open_home, unwritable
 from fuzzfarm.targets.support.errors import FarmError
 
 FOLDER: Final = "gate"
-"""Name of the gate's home below the real one."""
+"""The name of the gate's state directory inside the real one."""
 _LOCK: Final = ".lock"
 _SHARED: Final = ("corpus", "envs")
-"""Folders that are those of the real home: a gate only reads the one, and the other is a cache."""
+"""The folders shared with the real state directory: the corpus is only read, and envs is a
+cache."""
 
 
 @contextlib.contextmanager
 def working_home(home: Home) -> Iterator[Home]:
-    """A home with the crashes of `home` and its corpus, made anew for each gate.
+    """Yield a fresh state directory for a gate, with the crashes and the corpus of `home`.
 
-    What the last gate found stays there until the next one, so that it can be replayed. FarmError
-    while another gate works on the same home.
+    The crashes that a gate finds stay there until the next gate, so that they can be replayed.
+    Raise FarmError if another gate is using the same state directory.
     """
     root = home.root / FOLDER
     try:
@@ -37,10 +38,11 @@ def working_home(home: Home) -> Iterator[Home]:
     try:
         if not locks.acquire(lock, 0.0):
             raise FarmError(
-                f"another fuzz gate works on {home.root}: wait for {locks.holder(lock)} to end, "
-                "or give this gate a home of its own with --home DIR"
+                f"another fuzz gate is using {home.root}: wait for {locks.holder(lock)} to end, "
+                "or choose another state directory with --home DIR"
             )
-        own = open_home(root)  # only now: it makes folders that another gate may be removing
+        # Do this under the lock, because another gate may be removing these folders.
+        own = open_home(root)
         _renew(home, own)
         yield own
     finally:
@@ -51,10 +53,10 @@ def _renew(home: Home, own: Home) -> None:
     for folder in (own.crashes, own.runs, own.set_aside):
         shutil.rmtree(folder)
     for name in _SHARED:
-        there = own.root / name
-        if not there.is_symlink():
+        link = own.root / name
+        if not link.is_symlink():
             (home.root / name).mkdir(exist_ok=True)
-            there.symlink_to(pathlib.Path("..", name))
+            link.symlink_to(pathlib.Path("..", name))
     store.copy(home, own.crashes)
     for folder in (own.runs, own.set_aside):
         folder.mkdir()

@@ -14,21 +14,25 @@ from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 START_LIMIT_S = 60.0
-"""Wall seconds that a process has to import what it needs."""
+"""The time that a replay process has for its imports, in wall-clock seconds."""
 GRACE_S = 3.0
-"""Wall seconds beyond a check's own time-out before a silent replay counts as a hang."""
+"""The wall-clock seconds beyond a check's timeout after which a silent replay is a hang."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """How one execution ended: no `failure`: the check passed; `refused`: it did not take place."""
+    """The result of one execution.
+
+    `failure` is None if the check passed. `refused` is the reason why the input could not be run,
+    if so.
+    """
 
     failure: Failure | None = None
     fingerprint: str | None = None
     refused: str | None = None
     exit_code: int = 0
     smaller: bytes = b""
-    """A smaller input with the same failure, if the process found one on its way."""
+    """A smaller input with the same failure, if the process found one."""
 
 
 class Replayer(abc.ABC):
@@ -81,7 +85,7 @@ class Replayer(abc.ABC):
         if outcome.refused is not None:
             kind = MissingError if outcome.exit_code == MissingError.exit_code else FarmError
             is_given = self._job.selected.subject.argument
-            looked = f"; it was looked for from {pathlib.Path.cwd()}" if is_given else ""
+            looked = f"; the working directory was {pathlib.Path.cwd()}" if is_given else ""
             raise kind(f"{outcome.refused}{looked}")
         return outcome
 

@@ -34,10 +34,10 @@ class Plan(NamedTuple):
 
 @contextlib.contextmanager
 def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> Iterator[Plan]:
-    """Provide the plan of a request. Its sandbox setting applies until the block ends.
+    """Yield the plan for a request. The request's sandbox setting applies until the block ends.
 
     `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
-    left out and for each server that will be written to. Raise FarmError if nothing can run.
+    skipped and for each server that will be written to. Raise FarmError if nothing can run.
     """
     with contextlib.nullcontext() if request.sandbox else confinement.disabled():
         yield _plan(request, command, warn)
@@ -49,12 +49,14 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     seeds = tuple(map(pathlib.Path, request.seeds))
     for folder in seeds:
         if not folder.is_dir():
-            raise FarmError(f"--seeds {folder}: not a folder; name one that holds seed inputs")
+            raise FarmError(
+                f"--seeds {folder}: not a folder; name a folder that contains seed inputs"
+            )
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
     registry = discover(names=names_in(selections))
-    # Several workers on one check would share a fixed number of executions by chance.
+    # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if request.executions is None else 1
     jobs, missing = make_jobs(selections, registry, home, request.pins, lanes, request.engine)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
@@ -88,9 +90,9 @@ def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str,
         suites = own_tests()
     if not selections and not suites:
         raise FarmError(
-            "nothing is selected, and this project has no targets: name one of the farm's, e.g. "
-            "fuzz run resp, or your own Hypothesis tests: fuzz run tests/test_x.py; fuzz new NAME "
-            "writes a target"
+            "nothing is selected, and this project has no targets: name a built-in target (fuzz "
+            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), or create a target "
+            "with fuzz new NAME"
         )
     return tuple(
         f"pytest:tests@suite://{text}" if text in suites or is_path(text) else text

@@ -48,7 +48,7 @@ def not_tested(
     for index, running in enumerate(places.jobs):
         totals, job = running.totals, running.job
         refusal, code = running.refused or ("", 0)
-        # Other refusals are reported as jobs that could not run.
+        # Jobs that stopped for any other error are reported as jobs that could not run.
         was_cut_short = code == MissingError.exit_code and totals.executions > 1
         if not running.started or (refusal and not was_cut_short):
             continue
@@ -85,15 +85,15 @@ def run_finished(
     found = findings.found
     steady = options.steady
     certain = {
-        crash: said
-        for crash, said in found.items()
-        if (said.state == "confirmed" if steady else said.failed_again)
+        crash: event
+        for crash, event in found.items()
+        if (event.state == "confirmed" if steady else event.failed_again)
     }
-    new = tuple(crash for crash, said in certain.items() if said.new)
-    back = tuple(crash for crash, said in certain.items() if said.regressed)
-    known = tuple(crash for crash, said in certain.items() if not said.accepted)
-    failing = {"new": new, "regressed": back, "known": known}
-    # A check that fails before it calls the subject has not found a bug of the subject.
+    new = tuple(crash for crash, event in certain.items() if event.new)
+    regressed = tuple(crash for crash, event in certain.items() if event.regressed)
+    known = tuple(crash for crash, event in certain.items() if not event.accepted)
+    failing = {"new": new, "regressed": regressed, "known": known}
+    # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
     return RunFinished(
@@ -105,9 +105,9 @@ def run_finished(
             is_healthy=not unhealthy,
         ),
         new_crashes=new,
-        known_crashes=tuple(crash for crash, said in certain.items() if not said.new),
+        known_crashes=tuple(crash for crash, event in certain.items() if not event.new),
         flaky_crashes=tuple(crash for crash in found if crash not in certain),
         wall_s=round(places.passed_s(), 3),
-        regressed_crashes=back,
+        regressed_crashes=regressed,
         fixed_crashes=tuple(findings.fixed),
     )

@@ -1,15 +1,15 @@
-"""Runs jobs on a budget and says what happens: a generator of events that knows no listener.
+"""Runs jobs within a budget, and yields events without knowing which sinks receive them.
 
-The whole way of a run:
+A run has these phases:
 
-1. `Places` began with the first jobs before this module was imported.
-2. One thread goes round and round (`_work`): who may work next gets a place; every worker is heard;
-   what it found goes to `Findings`, which has it tried again in a clean process; new inputs are
-   adopted; and once a second each job's progress is said.
-3. The round ends when the budget is used up, when nothing is left to do, or when a person asks.
-4. Workers are asked to stop, waited for and killed (`_wind_down`); the last suspects are tried.
+1. `Places` starts the first jobs before this module is imported.
+2. A single-threaded loop (`_work`) assigns worker slots and reads the workers' messages. It passes
+   failures to `Findings` for reproduction in a clean process, adds new inputs to the corpus, and
+   reports each job's progress once a second.
+3. The loop ends when the budget is used up, no work is left, or the user interrupts the run.
+4. `_wind_down` asks the workers to stop, waits for them, kills them, and replays the last failures.
 
-However the round ends, every child is gone afterwards, and the last event is `RunFinished`.
+However the loop ends, no child process remains, and the last event is `RunFinished`.
 """
 
 from __future__ import annotations
@@ -57,23 +57,23 @@ from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
-"""What `Findings.suspect` takes."""
+"""The arguments of `Findings.suspect`."""
 RESERVE_S = 1.0
-"""Before the budget ends workers stop, so that the last suspects can still be tried."""
+"""The time reserved at the end of the budget if crashes are waiting to be reproduced."""
 LATE_S = 0.3
-"""After the budget ended, the last suspects may still be tried for so long."""
+"""The grace period after the budget in which the last crashes may still be reproduced."""
 LAST_S = 1.0
-"""After the workers' time ended, a job that was begun may still come to its first execution."""
+"""The grace period after the deadline in which a starting job may reach its first execution."""
 LAST_SHARE = 0.2
-"""Share of the budget that such a job may take instead, if that is more."""
-LOOK_S = 0.1
-"""Wall seconds between two looks at the clock, at most."""
+"""The share of the budget that the run waits for such a job instead, if that is longer."""
+POLL_S = 0.1
+"""The longest wait in one iteration of the main loop, in wall-clock seconds."""
 REPORT_S = 1.0
-"""Between two progress events of a job."""
+"""The interval between two progress events of a job."""
 
 
 class Supervisor:
-    """Runs the jobs; iterate `events` to the end."""
+    """The main loop of a run. Iterate over `events` to the end to run the jobs."""
 
     def __init__(self, home: Home, places: Places, options: Options, stop: Stop) -> None:
         self._options = options
@@ -89,9 +89,9 @@ class Supervisor:
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._growth = Growth(self._findings)
         self._held: list[Sighted] = []
-        """Sightings of a steady run, whose trials begin when all jobs are over."""
-        self._told: set[str] = set()
-        """Problems with inputs that were said."""
+        """The failures of a deterministic run, which are reproduced after all jobs have ended."""
+        self._reported_problems: set[str] = set()
+        """The problems with inputs that have been reported."""
         self._omissions = Omissions()
         self._remedies = Remedies(places, self._trials, self._findings, self._omissions)
         self._is_working = True
@@ -99,11 +99,14 @@ class Supervisor:
         self._reported_s: dict[int, float] = {}
 
     def events(self) -> Iterator[Said]:
-        """All events of the run, `RunStarted` first, `RunFinished` last. Iterate to the end."""
+        """Run the jobs and yield all events, from `RunStarted` to `RunFinished`.
+
+        The caller must exhaust the iterator.
+        """
         options = self._options
         broke: Exception | None = None
         reason = "broke"
-        yield self._said(
+        yield self._envelope(
             RunStarted(
                 selections=options.selections,
                 jobs=tuple(running.job.name for running in self._jobs),
@@ -123,32 +126,32 @@ class Supervisor:
             self._places.close()
             abandoned = self._trials.abandon()
         for job, found in self._findings.judge(abandoned):
-            yield self._said(found, job)
+            yield self._envelope(found, job)
         yield from self._remedy(0.0)
         self._findings.flush()
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
         yield from self._blocked()
         for job, text in self._growth.unexplained():
-            yield self._said(Noticed(text), job)
-        yield from self._last_words()
+            yield self._envelope(Noticed(text), job)
+        yield from self._final_results()
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
         for job, problem in unhealthy:
-            yield self._said(problem, job)
-        for job, told in self._findings.told():
-            yield self._said(told, job)
+            yield self._envelope(problem, job)
+        for job, description in self._findings.told():
+            yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._said(run_finished(self._places, self._findings, options, reason, unhealthy))
+        yield self._envelope(run_finished(self._places, self._findings, options, reason, unhealthy))
         if broke is not None:
             raise broke
 
-    # during
+    # The main loop
 
     def _work(self) -> Generator[Said, None, str]:
         jobs = [running.job for running in self._jobs]
         self._expect_crashes()
         for notice in self._findings.look_again(jobs, self._options.resting):
-            yield self._said(notice)
+            yield self._envelope(notice)
         while True:
             yield from self._notices()
             if error := self._stop.error or self._findings.error:
@@ -160,21 +163,24 @@ class Supervisor:
                 return "late" if self._options.steady else "budget"
             if not self._places.alive() and not self._trials.pending:
                 self._places.stop()
-                yield from self._try_held()  # a diagnosis may have a job begin again
+                yield from self._try_held()  # a diagnosis may restart a job
                 if not self._places.alive():
                     return self._why_nothing_is_left()
             if left_s > 0:
-                self._give_places()
-            self._wait(min(LOOK_S, max(left_s, 0.01)))
+                self._assign_slots()
+            self._wait(min(POLL_S, max(left_s, 0.01)))
             for index, running in enumerate(self._jobs):
-                yield from self._hear(index, running)
+                yield from self._read_worker(index, running)
             yield from self._judge()
             yield from self._adopt()
             yield from self._report()
 
     def _expect_crashes(self) -> None:
-        """Use a core that is idle while the first subject is imported: a released package nearly
-        always fails within its first second, and a trial would import it again only then."""
+        """Start a replay process early if a core is idle while the first subject is imported.
+
+        A released package nearly always fails within its first second, and the replay would
+        otherwise have to import it at that point.
+        """
         begun = [running for running in self._jobs if running.started]
         is_idle = len({running.subject for running in begun}) < len(os.sched_getaffinity(0))
         if begun and is_idle and begun[0].job.selected.subject.package:
@@ -182,9 +188,9 @@ class Supervisor:
 
     def _notices(self) -> Iterator[Said]:
         for problem, job in self._places.problems:
-            if problem not in self._told:
-                self._told.add(problem)
-                yield self._said(Noticed(problem), job)
+            if problem not in self._reported_problems:
+                self._reported_problems.add(problem)
+                yield self._envelope(Noticed(problem), job)
         self._places.problems.clear()
         yield from self._blocked()
 
@@ -194,22 +200,23 @@ class Supervisor:
             yield Said(self._options.run, time.time(), attempt.job or None, event)
 
     def _left_s(self) -> float:
-        """Seconds until the workers have to stop."""
-        # The last suspects need a moment; with none waiting the workers may have it.
+        """Return the seconds until the workers have to stop."""
+        # Reserve time for reproduction only while crashes are waiting for it.
         return self._places.left_s(RESERVE_S if self._trials.pending else 0.0)
 
     def _is_about_to_begin(self, late_s: float) -> bool:
-        """Whether a job that has not executed anything yet is waited for, so many seconds late."""
-        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a limit
+        """Return whether to keep waiting for a job's first execution, `late_s` past the
+        deadline."""
+        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a hard limit
         if late_s >= max(LAST_S, share * self._options.budget_s):
             return False
         return not all(self._jobs[index].has_worked for index in self._places.active())
 
-    def _give_places(self) -> None:
-        """A trial takes a worker's place: a crash that nobody confirmed is worth little."""
+    def _assign_slots(self) -> None:
+        """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
         taken = 0 if self._options.steady else self._trials.running
-        places = max(1, self._options.parallel - taken)
-        self._places.give(places, self._left_s())
+        slots = max(1, self._options.parallel - taken)
+        self._places.give(slots, self._left_s())
 
     def _why_nothing_is_left(self) -> str:
         done = all(running.is_done for running in self._jobs if not running.rests)
@@ -226,7 +233,7 @@ class Supervisor:
         # A pipe whose writer died stays readable until it is reaped, in this same round.
         poller.poll(timeout_s * 1000)
 
-    def _hear(self, index: int, running: Running) -> Iterator[Said]:
+    def _read_worker(self, index: int, running: Running) -> Iterator[Said]:
         ended = running.worker is not None and running.worker.ended() is not None
         refused_before = running.refused is not None
         for message in running.hear():
@@ -235,23 +242,25 @@ class Supervisor:
             self._places.turns.end(index, running.discovered)
         death = running.reap(ended)
         if death is not None:
-            yield from self._mourn(running, death)
+            yield from self._handle_worker_crash(running, death)
             running.go_on()
         if running.refused is not None and not refused_before:
-            yield from (self._said(said, running.job) for said in self._remedies.refuse(running))
+            yield from (
+                self._envelope(event, running.job) for event in self._remedies.refuse(running)
+            )
 
     def _take(self, running: Running, message: Message) -> Iterator[Said]:
         match message:
             case Begun(pid=pid):
                 job = running.job
                 said = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
-                yield self._said(said, job)
+                yield self._envelope(said, job)
             case Ready(at_s=at_s):
                 self._places.work(self._jobs.index(running))
                 if not running.said_ready:
                     running.said_ready = True
                     ready = JobReady(round(running.start_s or 0.0, 3))
-                    yield self._said(ready, running.job, time.monotonic() - at_s)
+                    yield self._envelope(ready, running.job, time.monotonic() - at_s)
             case messages.Progress(counts=counts):
                 self._findings.count(running.job, counts)
             case Sighting(fingerprint=mark, failure=record, input=name):
@@ -262,7 +271,7 @@ class Supervisor:
                 self._growth.hear(running.job, message)
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
-                    yield self._said(event, running.job)
+                    yield self._envelope(event, running.job)
             case messages.Test(name=test, note=note, idle=True) if note:
                 self._trials.add_idle_test(running.job, test, note)
             case Measured(verdicts=verdicts, damaged=damaged):
@@ -271,16 +280,22 @@ class Supervisor:
                 raise Broke(text)
 
     def _suspect(self, sighted: Sighted) -> None:
-        """Have a sighting tried: in a steady run later, when no verdict comes sooner or later than
-        the next sighting."""
+        """Queue a failure for reproduction.
+
+        A deterministic run postpones this, so that its result does not depend on whether a verdict
+        arrives before or after the next failure.
+        """
         if self._options.steady:
             self._held.append(sighted)
         else:
             self._findings.suspect(*sighted)
 
     def _try_held(self) -> Iterator[Said]:
-        """Try what was held back, one after the other, for as long as the run may take: of each
-        failure the smallest input, and larger ones until one fails again."""
+        """Reproduce the postponed failures one at a time, until the run's time limit.
+
+        For each failure, the smallest input is replayed first, and then larger ones until one fails
+        again.
+        """
         order = {running.job.name: number for number, running in enumerate(self._jobs)}
         first = {(job.name, mark): at for at, (job, mark, *_) in reversed([*enumerate(self._held)])}
 
@@ -295,9 +310,9 @@ class Supervisor:
             self._findings.suspect(*sighted)
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._judge()
-                self._wait(LOOK_S)
+                self._wait(POLL_S)
 
-    def _mourn(self, running: Running, death: Death) -> Iterator[Said]:
+    def _handle_worker_crash(self, running: Running, death: Death) -> Iterator[Said]:
         sha256 = None
         if death.data is not None:
             mark = fingerprint(death.failure, running.job.selected.subject.instrument)
@@ -307,17 +322,18 @@ class Supervisor:
             sha256 = running.avoid(death.data)
             if not self._options.steady:
                 self._remedies.judge(running, {sha256: SPENT})
-        yield self._said(WorkerDied(death.pid, death.cause, sha256), running.job)
+        yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
 
     def _judge(self) -> Iterator[Said]:
         for job, found in self._findings.judge(self._trials.poll()):
-            yield self._said(found, job)
-        # A gate's result must not depend on the clock: it begins again, and may then be late.
+            yield self._envelope(found, job)
+        # A gate's result must not depend on the clock, so it always restarts the job, even if it
+        # then times out.
         left_s = math.inf if self._options.steady else self._places.left_s()
         yield from self._remedy(left_s if self._is_working else 0.0)
 
     def _remedy(self, left_s: float) -> Iterator[Said]:
-        return (self._said(event, job) for job, event in self._remedies.apply(left_s))
+        return (self._envelope(event, job) for job, event in self._remedies.apply(left_s))
 
     def _adopt(self, *, last: bool = False) -> Iterator[Said]:
         now_s = time.monotonic()
@@ -328,12 +344,15 @@ class Supervisor:
         for corpus, running in first.items():
             adopted = screened(corpus, corpus.adopt(self._places.sharing(corpus), settled=last))
             for sha256, size_bytes in adopted.kept:
-                yield self._said(InputKept(sha256, size_bytes), running.job)
+                yield self._envelope(InputKept(sha256, size_bytes), running.job)
             self._places.problems += [(problem, running.job) for problem in adopted.problems]
             yield from self._notices()
             if last and corpus.removed:
-                text = f"corpus made smaller: {corpus.removed} of {corpus.measured} removed"
-                yield self._said(Noticed(text), running.job)
+                text = (
+                    f"corpus minimized: {corpus.removed} of {corpus.measured} inputs removed as "
+                    "redundant"
+                )
+                yield self._envelope(Noticed(text), running.job)
 
     def _report(self) -> Iterator[Said]:
         now_s = time.monotonic()
@@ -344,7 +363,7 @@ class Supervisor:
             self._reported_s[index] = now_s
             running.trim_log()
             totals = running.totals
-            yield self._said(
+            yield self._envelope(
                 Progress(
                     executions=totals.executions,
                     executions_per_s=round(running.rate(), 1),
@@ -359,10 +378,10 @@ class Supervisor:
                 running.job,
             )
 
-    # after
+    # Shutdown
 
     def _wind_down(self) -> Iterator[Said]:
-        """Stop the workers (ask, wait, kill), hear their last words, try the last suspects."""
+        """Stop the workers, read their last messages, and reproduce the remaining failures."""
         self._is_working = False
         self._places.stop()
         workers = [running.worker for running in self._jobs if running.worker is not None]
@@ -382,15 +401,15 @@ class Supervisor:
         if self._stop.requested:
             end_s = min(end_s, time.monotonic() + RESERVE_S)
         for job, found in self._findings.judge(self._trials.finish(end_s)):
-            yield self._said(found, job)
+            yield self._envelope(found, job)
 
-    def _last_words(self) -> Iterator[Said]:
+    def _final_results(self) -> Iterator[Said]:
         for index, running in enumerate(self._jobs):
-            if running.started:  # what ended before a job was refused is true as well
-                yield from (self._said(test, running.job) for test in running.tally.finished())
+            if running.started:  # results from before a job's error are still valid
+                yield from (self._envelope(test, running.job) for test in running.tally.finished())
             if running.started and running.refused is None:
-                yield self._said(job_finished(self._places, index, self._findings), running.job)
+                yield self._envelope(job_finished(self._places, index, self._findings), running.job)
 
-    def _said(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
-        """The event in its envelope; it happened so many seconds ago."""
+    def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
+        """Wrap an event that happened `ago_s` seconds ago in its envelope."""
         return Said(self._options.run, time.time() - ago_s, job.name if job else None, event)

@@ -1,4 +1,4 @@
-"""`fuzz corpus pull`: has the corpus back, and raises an alarm when it is not what it was."""
+"""`fuzz corpus pull`: restores the corpus from a remote, and fails if inputs are missing."""
 
 from __future__ import annotations
 
@@ -9,25 +9,29 @@ from typing import TYPE_CHECKING
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import default_root, open_home
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.archive.pull import Pulled
 
-FIRST = "Nothing was ever pushed: an empty PLACE is no alarm."
+FIRST = "Accept an empty REMOTE. Use this before the first push."
 
 
 @click.command("pull")
-@click.argument("places", nargs=-1, required=True, metavar="PLACE...")
+@click.argument("places", nargs=-1, required=True, metavar="REMOTE...")
 @click.option("--first", is_flag=True, help=FIRST)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
-    """Take the corpus of PLACE into this home: a folder, or s3://BUCKET/PREFIX.
+    """Download the corpus from a folder or an S3 bucket.
 
-    With several, the first that gives all that it remembers; the others are spare copies. Exit 4
-    when none does: the corpus is gone, has shrunk or is damaged. What could be read is here then.
+    REMOTE is a folder or s3://BUCKET/PREFIX that `fuzz corpus push` has written to. Further remotes
+    are fallbacks: they are tried in order until one has a complete corpus.
+
+    Exits with code 4 if the corpus is missing, has shrunk or is damaged in every remote. All
+    readable inputs are still restored.
     """
     from fuzzfarm.harness.archive.pull import pull
     from fuzzfarm.harness.archive.remote import open_place
@@ -35,32 +39,36 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
     store = open_home(home or default_root())
     opened = [open_place(place) for place in places]
 
-    def tell(came: Pulled) -> None:
-        for problem in came.problems:
+    def tell(result: Pulled) -> None:
+        for problem in result.problems:
             click.echo(problem, err=True)
-        if not came.found and not came.problems:
-            click.echo(f"{came.place} has no corpus", err=True)
+        if not result.found and not result.problems:
+            click.echo(f"{result.place} has no corpus", err=True)
 
-    came = pull(store, opened, tell)
-    nothing_yet = first and not came.found and not came.problems
-    code = 0 if came.whole or nothing_yet else SHRUNK
+    result = pull(store, opened, tell)
+    nothing_yet = first and not result.found and not result.problems
+    code = 0 if result.whole or nothing_yet else SHRUNK
     if as_json:
-        record = dataclasses.asdict(came)
+        record = dataclasses.asdict(result)
         click.echo(json.dumps({**record, "exit_code": code}, indent=2))
-    elif came.found:
-        click.echo(f"{came.place}: {came.restored:,} inputs, {came.new:,} of them new here")
+    elif result.found:
+        click.echo(
+            f"{result.place}: restored {result.restored:,} inputs, {result.new:,} of them new"
+        )
     if code:
-        click.echo(f"fuzz: {_alarm(came)}", err=True)
+        click.echo(f"fuzz: {_failure_message(result)}", err=True)
     return code
 
 
-def _alarm(came: Pulled) -> str:
-    """Line that says which inputs did not come, and what to do."""
-    if not came.found:
-        what = "no corpus was restored, though one was expected"
-        return f"{what}: name a spare copy behind it, or say --first if there never was one"
+def _failure_message(result: Pulled) -> str:
+    """Return the message that explains which inputs are missing and what to do about it."""
+    if not result.found:
+        return (
+            "no corpus was restored: add a fallback remote as a further argument, or pass "
+            "--first if nothing has been pushed yet"
+        )
     return (
-        f"{came.place}: {came.expected:,} inputs were expected, {came.restored:,} came "
-        f"({came.lost:,} cannot be read, {came.shrunk:,} are gone): "
-        "`fuzz corpus push` makes it whole again with what is here"
+        f"{result.place}: only {result.restored:,} of {result.expected:,} inputs were restored "
+        f"({result.lost:,} unreadable, {result.shrunk:,} missing): run `fuzz corpus push` to "
+        "repair the remote with the local inputs"
     )
