@@ -8,7 +8,7 @@ from fuzzfarm.harness import signals
 from fuzzfarm.harness.project_python import entry
 
 SUMMARIZED = ("run", "gate", "nightly")
-"""Commands that print a summary however early they are interrupted."""
+"""Commands that print a summary no matter how early they are interrupted."""
 
 
 def main() -> int:

@@ -1,4 +1,4 @@
-"""Has a subject run a whole corpus once, and hears which inputs reach what the others do not."""
+"""Runs a whole corpus on a subject, to find out which inputs add coverage."""
 
 from __future__ import annotations
 
@@ -20,16 +20,15 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 MOST_DEATHS: Final = 30
-"""Inputs that end their process, after which a corpus is left as it is."""
+"""The number of inputs that may crash the process before the measurement is abandoned."""
 START_LIMIT_S: Final = 120.0
-"""Wall seconds for the import of the subject."""
-LOOK_S: Final = 1.0
+"""The time limit for importing the subject, in wall-clock seconds."""
+POLL_S: Final = 1.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reach:
-    """Verdicts of a subject on a corpus. The features are those of the inputs that were said to be
-    needed, and of all."""
+    """A subject's verdicts on a corpus, and the feature counts of the needed and of all inputs."""
 
     verdicts: dict[str, str]
     needed_features: int
@@ -39,25 +38,28 @@ class Reach:
 def measure(
     job: Job, store: pathlib.Path, needed: Iterable[str], passed_over: Collection[str]
 ) -> Reach:
-    """Run the inputs in the folder `store` in a clean process, those in `needed` first, and those
-    in `passed_over` not at all.
+    """Run the inputs in the folder `store` in a clean process, and return their verdicts.
 
-    An input that ends the process is `SPENT`, and the others begin anew. FarmError where the job
-    cannot run.
+    The inputs in `needed` run first, and those in `passed_over` are skipped. An input that crashes
+    the process is marked `SPENT`, and the measurement restarts without it. Raise FarmError if the
+    job cannot run.
     """
     deadly: dict[str, str] = {}
     needed = {*needed}
     while len(deadly) <= MOST_DEATHS:
         with temporary_folder("fuzzfarm-measure-") as scratch:
             spec = _spec(job, store, scratch, needed, (*passed_over, *deadly))
-            verdicts, code, data = _hear(job, spec)
+            verdicts, code, data = _run_worker(job, spec)
             if code == 0:
                 reached = json.loads((scratch / "job" / REACHED).read_text(encoding="ascii"))
                 return Reach(verdicts | deadly, *reached)
         if data is None:
             break
         deadly[hashlib.sha256(data).hexdigest()] = SPENT
-    raise FarmError(f"{job.name}: its process ends again and again; nothing was removed for it")
+    raise FarmError(
+        f"{job.name}: the measuring process keeps crashing, so no inputs were removed for this "
+        "subject"
+    )
 
 
 def _spec(
@@ -77,10 +79,11 @@ def _spec(
         ledger=str(ledger),
         deadly=passed_over,
         measure=True,
+        writable=(str(scratch),),  # the worker creates a lock file next to its corpus index
     )
 
 
-def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
+def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
     """Run a worker, and return its verdicts by input, its exit code and its last input."""
     verdicts: dict[str, str] = {}
     limit_s, ended = START_LIMIT_S, None
@@ -89,14 +92,14 @@ def _hear(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
     worker = Worker(job.engine.measure(job.setting), spec)
     try:
         while ended is None:
-            select.select(worker.fds, (), (), LOOK_S)
+            select.select(worker.fds, (), (), POLL_S)
             ended = worker.ended()
             for message in worker.messages():
                 match message:
                     case Ready():
                         limit_s = job.selected.check.timeout_s * 2 + 5
-                    case Measured(verdicts=said):
-                        verdicts |= said
+                    case Measured(verdicts=measured):
+                        verdicts |= measured
                     case Refused(message=text, exit_code=_):
                         raise FarmError(f"{job.name}: {text}")
                     case Broke(text=text):

@@ -1,4 +1,4 @@
-"""`fuzz coverage`: which lines and branches of a subject the corpus reaches."""
+"""`fuzz coverage`: reports which lines and branches of a subject the corpus covers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import shlex
 import click
 
 from fuzzfarm.harness import completion, line_coverage
-from fuzzfarm.harness.commands.run import PYTEST
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -21,22 +21,23 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
+HTML = "Write the HTML report to DIR (default: under coverage/ in the state directory)."
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
-"""The end of a job's name that numbers its worker."""
+"""The suffix of a job's name that numbers its worker."""
 _PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
-MOST_LETTERS = 120
-"""The length of the longest name of a folder of pages."""
+MAX_FOLDER_NAME = 120
+"""The maximum length of the name of an HTML report's folder."""
 
 
 @click.command("coverage")
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=PYTEST)
-@click.option("--html", type=pathlib.Path, help="Folder of pages (default <home>/coverage/...).")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=help_texts.PYTEST)
+@click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @no_sandbox
 def command(
     selections: tuple[str, ...],
@@ -45,11 +46,13 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Run seeds and kept corpus once under coverage.py: lines and branches, as text and HTML.
+    """Report the line and branch coverage of the corpus.
 
-    Inputs are those of the selected checks, in this home; run `fuzz run` first to have more than
-    the seeds. Selections are those of `fuzz run`. Hypothesis tests also run their explicit
-    examples, and the project's code is measured without the tests.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
+    seeds and stored inputs of the selected checks run once under coverage.py, and the result is
+    written as a table and as HTML. Use `fuzz run` first, or only the seeds are measured.
+
+    Hypothesis tests also run their explicit examples. The test code itself is not measured.
     """
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
@@ -68,25 +71,27 @@ def command(
     if not inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
     if lost:
-        click.echo(f"{lost} batches ended their process, and count for nothing", err=True)
+        click.echo(
+            f"{lost} batches of inputs crashed or timed out, so their coverage is missing", err=True
+        )
     if not files:
         raise FarmError(
-            f"no line of {', '.join(selections)} was reached by {inputs} inputs: code that is not "
-            "Python is not seen"
+            f"{inputs} inputs covered no line of {', '.join(selections)}: only Python code can be "
+            "measured"
         )
     _show(files, total, pages, as_json)
     return 0
 
 
 def _as_selection(text: str) -> str:
-    """Return the selection for a job or a test as a run prints it, and any other text as it is."""
+    """Convert a job or test name that a run printed to a selection. Keep any other text as is."""
     if _PARAMETRIZED.fullmatch(text):  # its parameters may contain spaces and quotes
         return f"pytest:tests@suite://{shlex.quote(text)}"
     return _WORKER.sub("", text)
 
 
 def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
-    """The selected jobs; a pinned version gets the tracer beside it."""
+    """Return the selected jobs. The environment of a pinned version also gets coverage.py."""
     registry = discover()
     jobs: list[Job] = []
     for text in selections:
@@ -100,7 +105,7 @@ def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
 
 def _folder(selection: str) -> str:
     name = "".join(char if char.isalnum() or char in "-_.=" else "-" for char in selection)
-    return name[-MOST_LETTERS:]
+    return name[-MAX_FOLDER_NAME:]
 
 
 def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) -> None:
@@ -118,7 +123,7 @@ def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) ->
     for name, part in rows:
         lines = _share(part.lines, part.all_lines)
         click.echo(f"{name:{width}}  {lines}  {_share(part.branches, part.all_branches)}")
-    click.echo(f"pages: {pages / 'index.html'}")
+    click.echo(f"HTML report: {pages / 'index.html'}")
 
 
 def _share(some: int, all_: int) -> str:

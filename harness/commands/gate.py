@@ -1,4 +1,4 @@
-"""`fuzz gate`: the check of a change that says the same each time."""
+"""`fuzz gate`: a deterministic fuzzing check for a code change."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
@@ -36,15 +37,25 @@ if TYPE_CHECKING:
 EXECUTIONS: Final = 20_000
 LIMIT_MINUTES: Final = 60.0
 SEED: Final = 1
-"""Seed of every gate: whoever has the tree can see what the gate saw."""
-BASE = "Commit to compare with (default: the pull request's target, origin/HEAD, or HEAD~1)."
-LIMIT = "Ends with 3, and no verdict, after so long (default 60)."
-COUNT = "Executions of each check, beyond stored inputs; a Hypothesis test case counts as ten."
+"""The fixed random seed of the gate, so that anyone with the same files can reproduce a result."""
+BASE = (
+    "Find the changed files by comparing with the commit REV (default: the target branch of the "
+    "pull request, or else origin/HEAD, or else HEAD~1)."
+)
+LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
+HOME = (
+    "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
+    "else .fuzz)."
+)
+COUNT = (
+    "Run N executions of each check, in addition to its seeds and corpus. A Hypothesis test case "
+    "counts as ten executions."
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Asked:
-    """What the command line says."""
+class _Arguments:
+    """The command-line arguments of `fuzz gate`."""
 
     selections: tuple[str, ...]
     base: str | None
@@ -69,29 +80,34 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
     "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
 )
 @click.option("--minutes", type=MINUTES, help=LIMIT)
-@click.option("--jobs", "parallel", type=int, help="Workers at a time (default: cores).")
-@click.option("--home", type=pathlib.Path, help="Whose corpus and crashes are known.")
-@click.option("--json", "as_json", is_flag=True, help="Events as JSON lines on stdout.")
-@click.option("--junit", type=pathlib.Path, metavar="FILE", help="Also written as JUnit XML.")
+@click.option("--jobs", "parallel", type=int, metavar="N", help=help_texts.JOBS)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
+@click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @no_sandbox
 @summarized(_sinks)
 def command(**given: Any) -> int:
-    """Check a change: the same files give the same verdict, on any machine.
+    """Fuzz a code change deterministically, for pull requests.
 
-    Replays regressions, and then runs seeds, corpus and a fixed number of executions on the targets
-    that the change touches. Ends with 1 only for a crash that nobody knew and that repeats in clean
-    processes.
+    The gate replays the regression inputs of all selected targets. Targets that the change affects
+    then run their seeds, their corpus and a fixed number of new executions. The same files give the
+    same result on any machine.
+
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
+    default is all targets and Hypothesis tests of the project.
+
+    Exits with code 1 only for a new or regressed crash that reproduces in clean processes.
     """
-    asked = _Asked(**given)
-    limit_s = _limit_s(asked)
-    change = changes(pathlib.Path.cwd(), asked.base, os.environ)
+    arguments = _Arguments(**given)
+    limit_s = _limit_s(arguments)
+    change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     registry = discover()
-    texts = _selections(asked.selections, registry, change)
-    with working_home(open_home(asked.home or default_root())) as store:
+    texts = _selections(arguments.selections, registry, change)
+    with working_home(open_home(arguments.home or default_root())) as store:
         jobs, missing = make_jobs(texts, registry, store, (), 1)
         for line in (*missing, *(f"{one.name}: {one.error}" for one in registry.broken)):
             click.echo(f"left out: {line}", err=True)
-        if not asked.selections:  # no change of the farm is to blame for what packages get wrong
+        if not arguments.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
         options = Options(
@@ -99,31 +115,33 @@ def command(**given: Any) -> int:
             selections=texts,
             budget_s=limit_s,
             seed=SEED,
-            parallel=asked.parallel or max(1, len(os.sched_getaffinity(0))),
+            parallel=arguments.parallel or max(1, len(os.sched_getaffinity(0))),
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
-            executions=asked.executions,
+            executions=arguments.executions,
             steady=True,
-            resting=_resting(jobs, choices),
+            resting=_unaffected(jobs, choices),
         )
-        listeners = _sinks(asked.as_json, asked.junit)
-        return execute(Plan(store, jobs, options), listeners, _told(change, choices))
+        listeners = _sinks(arguments.as_json, arguments.junit)
+        return execute(Plan(store, jobs, options), listeners, _opening_events(change, choices))
 
 
-def _limit_s(asked: _Asked) -> float:
-    """Seconds that the gate may take; FarmError for a number that no gate has."""
-    for name, number in (("--executions", asked.executions), ("--jobs", asked.parallel)):
+def _limit_s(arguments: _Arguments) -> float:
+    """Return the gate's time limit in seconds. Raise FarmError if an option is out of range."""
+    for name, number in (("--executions", arguments.executions), ("--jobs", arguments.parallel)):
         if number is not None and number < 1:
-            raise FarmError(f"{name} {number}: give a number from 1 up")
-    limit_s = 60 * (LIMIT_MINUTES if asked.minutes is None else asked.minutes)
+            raise FarmError(f"{name} {number}: give a number of 1 or more")
+    limit_s = 60 * (LIMIT_MINUTES if arguments.minutes is None else arguments.minutes)
     if not 0 < limit_s < float("inf"):
-        told = asked.minutes.text if isinstance(asked.minutes, Typed) else asked.minutes
-        raise FarmError(f"--minutes {told}: give a time above 0, e.g. --minutes 30")
+        typed = (
+            arguments.minutes.text if isinstance(arguments.minutes, Typed) else arguments.minutes
+        )
+        raise FarmError(f"--minutes {typed}: give a duration above 0, e.g. --minutes 30")
     return limit_s
 
 
 def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> tuple[str, ...]:
-    """Selections of a gate: those given, or else all targets of the project."""
+    """Return the given selections, or else all targets of the project."""
     if not given and not any(not found.built_in for found in registry.found.values()):
         own = [
             found.name
@@ -137,19 +155,19 @@ def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> 
 
 
 def _is_own(job: Job) -> bool:
-    """Whether a job that nobody named tests code of the project."""
+    """Return whether a job that was selected by default tests the project's own code."""
     is_test = job.engine.capabilities.tests_project
     return job.is_reference or is_test or not job.selected.found.built_in
 
 
-def _resting(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
-    """Names of the jobs of targets that do not run."""
+def _unaffected(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
+    """Return the names of the jobs whose targets the change does not affect."""
     runs = {choice.name for choice in choices if choice.runs}
     return frozenset(job.name for job in jobs if name_of(job.selected) not in runs)
 
 
-def _told(change: Changes, choices: Sequence[Choice]) -> list[Event]:
-    """What people hear of the change, as events."""
+def _opening_events(change: Changes, choices: Sequence[Choice]) -> list[Event]:
+    """Return the events that report the changed files and the decision for each target."""
     from fuzzfarm.harness.runs.events import Compared, TargetChosen
 
     files = tuple(str(file.relative_to(change.root)) for file in change.files)

@@ -1,4 +1,4 @@
-"""`fuzz list`: what can be tested."""
+"""`fuzz list`: shows the available targets, checks and subjects."""
 
 from __future__ import annotations
 
@@ -8,18 +8,23 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.targets.discovery.registry import Found, Registry
 
 
 @click.command("list")
 @click.argument(
-    "selections", nargs=-1, metavar="[SELECTION]...", shell_complete=completion.selections
+    "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(selections: tuple[str, ...], as_json: bool) -> None:
-    """Show targets with their checks and subjects; all, or those that match a SELECTION.
+    """List the available targets, checks and subjects.
 
-    A SELECTION is target[:check][@subject], with globs: resp, 'resp:*', '*@hiredis'.
+    A target groups checks (properties to test, shown as :CHECK) and subjects (implementations under
+    test, shown as @SUBJECT).
+
+    Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
+    '*@hiredis'. The default is to list everything.
     """
     from fuzzfarm.targets.discovery import registry
 
@@ -35,12 +40,12 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
 
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:
-    """Targets to show, each with the names of its checks and subjects to show; None: all."""
+    """Return the targets to list, each with the checks and subjects to show, or None for all."""
     from fuzzfarm.targets.discovery import selection
 
     if not selections:
         return [(found, None) for found in known.found.values()]
-    # Where no subject is written, a list shows all of them, not only the default.
+    # A selection without a subject lists all subjects, not only the default one.
     texts = [text if "@" in text or not text else f"{text}@*" for text in selections]
     shown: dict[str, set[str]] = {}
     for item in selection.select(texts, known, suites=True):
@@ -97,9 +102,9 @@ def _text(target: dict[str, Any]) -> str:
 
 def _version(subject: dict[str, Any]) -> str:
     if subject["selected"] != subject["name"]:
-        return "yours"
+        return "provided by you"
     if subject["missing"]:
         return f"missing {', '.join(subject['missing'])}"
     if subject["package"] is None:
-        return "in the target"
+        return "no package needed"
     return f"{subject['package']} {subject['version'] or 'missing'}"

@@ -1,4 +1,4 @@
-"""Lines of a gate for a person: nothing on stdout depends on time, so that runs can be compared."""
+"""The console output of a gate. Stdout contains no timings, so that runs can be compared."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ from fuzzfarm.harness.runs.summary import (
 )
 
 _ENDS: Final = {
-    "interrupted": "no verdict: it was interrupted",
-    "late": "no verdict: it took too long, so something hangs or the limit is too low",
+    "interrupted": "no verdict: the gate was interrupted",
+    "late": "no verdict: the time limit was reached; look for a hang, or raise --minutes",
     "full": "no verdict: the disk is full",
 }
 
 
 class GateConsole:
-    """A sink of events: choices, crashes and verdict go to stdout, the rest to stderr."""
+    """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
 
     def __init__(self) -> None:
         self._heard = Heard()
@@ -45,13 +45,13 @@ class GateConsole:
             case Compared() as compared:
                 print(_compared(compared), flush=True)
             case TargetChosen(target=target, runs=runs, why=why):
-                print(f"{target}: {'runs' if runs else 'does not run'}: {why}", flush=True)
+                print(f"{target}: {'running' if runs else 'not fuzzed'}, because {why}", flush=True)
             case WorkerDied(cause=cause):
-                _aside(f"{job}: its process ended ({cause}); it goes on in another one")
+                _print_stderr(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
-                _aside(f"{job}: {message}" if job else message)
+                _print_stderr(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
-                _aside(f"{job}: cannot run: {message}")
+                _print_stderr(f"{job}: cannot run: {message}")
             case RunFinished() as finished:
                 self._end(finished)
             case _:
@@ -60,37 +60,39 @@ class GateConsole:
     def _end(self, run: RunFinished) -> None:
         heard = self._heard
         for crash in run.flaky_crashes:
-            _aside(f"does not repeat, and fails nothing: {crash_line(heard.found[crash])}")
+            _print_stderr(f"flaky, so it does not fail the gate: {crash_line(heard.found[crash])}")
         for line in crashes(heard, run._replace(flaky_crashes=())):
             print(line)
         for line in blocked_attempts(heard):
-            _aside(line)
+            _print_stderr(line)
         for job, end in sorted(heard.finished.items()):
             print(f"{job}: {counted(end.executions, 'execution')}")
         for line in shortcomings(heard):
             print(line)
         print(_verdict(run), flush=True)
-        _aside(f"{run.wall_s:.1f} s")
+        _print_stderr(f"{run.wall_s:.1f} s")
 
 
 def _compared(compared: Compared) -> str:
     if compared.unknown:
-        return f"compared with {compared.base}: all targets run, as {compared.unknown}"
+        return f"all targets run, because {compared.unknown}"
     return f"compared with {compared.base}: {counted(len(compared.files), 'changed file')}"
 
 
 def _verdict(run: RunFinished) -> str:
-    new, back = len(run.new_crashes), len(run.regressed_crashes)
-    told = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
-    told += f", {back} of them back" if back else ""
+    new, regressed = len(run.new_crashes), len(run.regressed_crashes)
+    counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
+    counts += f", {regressed} of them regressed" if regressed else ""
     if run.exit_code == 1:
-        return f"failed: {told}"
+        return f"failed: {counts}"
     if run.exit_code == 0:
-        return f"passed: {told}"
+        return f"passed: {counts}"
     if run.exit_code == INTERRUPTED:
         return _ENDS["interrupted"]
-    return _ENDS.get(run.reason, "no verdict: not all could run")
+    return _ENDS.get(
+        run.reason, "no verdict: some checks could not run or did not test their subject"
+    )
 
 
-def _aside(text: str) -> None:
+def _print_stderr(text: str) -> None:
     print(text, file=sys.stderr, flush=True)

@@ -1,4 +1,4 @@
-"""A run as JUnit XML, which CI servers show: a suite for each job, a case for each of its tests."""
+"""Writes a run as JUnit XML, with a test suite for each job and a test case for each test."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.masking import mask
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
-"""Characters that no XML document may hold."""
+"""Characters that are not allowed in an XML document."""
 
 
 class Junit:
-    """Hears a run, and writes the file at its end. A job without tests of its own is one case."""
+    """An event sink that writes the file when the run ends. A job without tests is one case."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self._path = path
@@ -32,14 +32,14 @@ class Junit:
         self._crashes: dict[str, list[CrashFound]] = {}
 
     def hear(self, said: Said) -> None:
-        """Take one event."""
+        """Record one event."""
         job = said.job or ""
         match said.event:
             case CrashFound() as found if found.failed_again and not found.accepted:
                 self._crashes.setdefault(job, []).append(found)
             case SuiteTestFinished() as test:
                 case = _case(job, test.test, test.active_s)
-                failures = [f"fails in {len(test.failures)} ways"] if test.failures else []
+                failures = [f"distinct failures: {len(test.failures)}"] if test.failures else []
                 self._add(job, case, failures, test.note, skipped=not test.executions)
             case JobFinished() as end if job not in self._jobs:
                 case = _case(job, job, end.active_s)
@@ -58,11 +58,11 @@ class Junit:
         self, job: str, case: ET.Element, failures: list[str], note: str, *, skipped: bool
     ) -> None:
         if failures:
-            told = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
+            failure = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
             shown = [f"{one.title}\n{one.replay}" for one in self._crashes.get(job, ())]
-            told.text = _safe("\n\n".join([*failures, *shown]))
+            failure.text = _safe("\n\n".join([*failures, *shown]))
         elif skipped:
-            ET.SubElement(case, "skipped", message=_safe(note or "had no turn"))
+            ET.SubElement(case, "skipped", message=_safe(note or "did not start in time"))
         if note:
             ET.SubElement(case, "system-out").text = _safe(note)
         self._jobs.setdefault(job, []).append(case)

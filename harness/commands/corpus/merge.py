@@ -1,4 +1,4 @@
-"""`fuzz corpus merge`: brings together what several machines found."""
+"""`fuzz corpus merge`: combines the corpora of several state directories."""
 
 from __future__ import annotations
 
@@ -8,17 +8,20 @@ import pathlib
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, open_home
 
 
 @click.command("merge")
 @click.argument("homes", nargs=-1, required=True, metavar="HOME...", type=pathlib.Path)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json: bool) -> None:
-    """Take the inputs of each other HOME into this one, with what was measured of them.
+    """Merge the corpora of other state directories into this one.
 
-    Nothing there is changed, and merging again changes nothing. `triage import` brings crashes.
+    Each HOME is a state directory, such as a copy of another machine's .fuzz. Its inputs and their
+    coverage results are copied, and HOME itself is not modified. Merging twice has no further
+    effect. To merge crashes, use `triage import`.
     """
     from fuzzfarm.harness.archive import merge
 
@@ -29,5 +32,5 @@ def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json:
         click.echo(json.dumps([dataclasses.asdict(merged) for merged in done], indent=2))
         return
     for merged in done:
-        lost = f"; {merged.left_out:,} are damaged or too large" if merged.left_out else ""
-        click.echo(f"{merged.home}: {merged.inputs:,} inputs, {merged.new:,} new here{lost}")
+        lost = f"; {merged.left_out:,} skipped as damaged or too large" if merged.left_out else ""
+        click.echo(f"{merged.home}: {merged.inputs:,} inputs, {merged.new:,} of them new{lost}")

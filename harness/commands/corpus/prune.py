@@ -1,4 +1,4 @@
-"""`fuzz corpus prune`: makes the corpus smaller, and shows that it reaches as much as before."""
+"""`fuzz corpus prune`: minimizes the corpus and shows that its coverage is unchanged."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import Home, default_root, find_home
 
@@ -23,15 +24,17 @@ if TYPE_CHECKING:
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON array, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 @no_sandbox
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
-    """Remove inputs that reach nothing more than the others do, on any subject that has measured
-    them.
+    """Remove corpus inputs that add no coverage.
 
-    The selected subjects run all inputs again; without a SELECTION, all that the ledgers of this
-    home know. What others need stays, and so do corpora of up to 64 inputs.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT], as for `fuzz run`. The selected subjects run all
+    inputs again. The default is every subject that has used the corpus.
+
+    An input is kept if any other subject needs it or has not measured it yet. A corpus with at most
+    64 inputs is not pruned.
     """
     from fuzzfarm.harness.archive.prune import prune
 
@@ -48,7 +51,7 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
 
 
 def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
-    """The jobs that measure, by corpus; those that cannot are told."""
+    """Return the jobs that will measure each corpus, and print the ones that are skipped."""
     from fuzzfarm.harness.archive import local_corpus
     from fuzzfarm.harness.archive.pack import Key
     from fuzzfarm.harness.jobs.plan import make_jobs
@@ -71,7 +74,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
         if key not in large or not (selections or known):
             continue
         if job.engine.measure is None:
-            click.echo(f"left out: {job.name}: only checks of bytes can be measured", err=True)
+            click.echo(f"left out: {job.name}: only checks that take bytes can be pruned", err=True)
             continue
         found.setdefault(key, []).append(job)
     return found
@@ -79,11 +82,12 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
 
 def _lines(pruned: Pruned) -> list[str]:
     return [
-        f"{pruned.target}:{pruned.check}: {pruned.inputs_before:,} inputs of "
-        f"{pruned.bytes_before:,} bytes before, {pruned.inputs:,} of {pruned.size_bytes:,} now",
+        f"{pruned.target}:{pruned.check}: {pruned.inputs_before:,} inputs "
+        f"({pruned.bytes_before:,} bytes) before, {pruned.inputs:,} inputs ({pruned.size_bytes:,} "
+        "bytes) now",
         *(
-            f"  {proof.subject}: {proof.features_before:,} features before, "
-            f"{proof.features:,} now, with {proof.needed:,} inputs"
+            f"  {proof.subject}: {proof.features_before:,} coverage features before, "
+            f"{proof.features:,} now, from {proof.needed:,} inputs"
             for proof in pruned.subjects
         ),
     ]

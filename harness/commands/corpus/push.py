@@ -1,4 +1,4 @@
-"""`fuzz corpus push`: brings the corpus to a place from where later runs have it back."""
+"""`fuzz corpus push`: uploads the corpus to a remote, from which later runs can restore it."""
 
 from __future__ import annotations
 
@@ -8,35 +8,43 @@ import pathlib
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, find_home
 
-PRUNE = "Also remove from PLACE what this home had from there and removed since."
+PRUNE = (
+    "Also remove from REMOTE the inputs that were pulled or pushed earlier and have since been "
+    "removed locally."
+)
 
 
 @click.command("push")
-@click.argument("place")
+@click.argument("place", metavar="REMOTE")
 @click.option("--prune", is_flag=True, help=PRUNE)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -> None:
-    """Bring the corpus of this home to PLACE: a folder, or s3://BUCKET/PREFIX.
+    """Upload the corpus to a folder or an S3 bucket.
 
-    What is there is not sent again, and several machines may push at once. Server and login of a
-    bucket are in the usual variables: AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-    AWS_REGION.
+    REMOTE is a folder or s3://BUCKET/PREFIX. Only new inputs are uploaded, and several machines can
+    push at the same time.
+
+    Access to a bucket is configured with AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+    and AWS_REGION.
     """
     from fuzzfarm.harness.archive.push import Push
     from fuzzfarm.harness.archive.remote import open_place
 
     store = find_home(home or default_root())
-    there = open_place(place)
-    pushed = Push(store, there, prune=prune).run()
+    remote = open_place(place)
+    pushed = Push(store, remote, prune=prune).run()
     for problem in pushed.problems:
-        click.echo(f"{problem}; it is left as it is", err=True)
+        click.echo(f"{problem}; the pack was left unchanged", err=True)
     if pushed.left_out:
-        click.echo(f"left out: {pushed.left_out:,} inputs, damaged or above 16 MiB", err=True)
+        click.echo(
+            f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True
+        )
     if as_json:
-        click.echo(json.dumps({"place": there.label, **dataclasses.asdict(pushed)}, indent=2))
+        click.echo(json.dumps({"place": remote.label, **dataclasses.asdict(pushed)}, indent=2))
         return
     gone = f", {pushed.removed:,} removed" if pushed.removed else ""
-    click.echo(f"{there.label} has {pushed.there:,} inputs: {pushed.sent:,} new{gone}")
+    click.echo(f"{remote.label} has {pushed.there:,} inputs: {pushed.sent:,} uploaded{gone}")
