@@ -138,7 +138,7 @@ def _succeeds(program: str) -> bool:
 def _python() -> Finding:
     ours = platform.python_implementation() == "CPython" and sys.platform == "linux"
     detail = f"{platform.python_implementation()} {platform.python_version()} on "
-    detail += f"{platform.system()} {platform.machine()}"
+    detail += f"{platform.system()} {platform.machine()}, in {sys.prefix}"
     remedy = "" if ours else "fuzzfarm needs CPython on Linux"
     return Finding("python", "ok" if ours else "missing", detail, remedy, required=True)
 
@@ -153,7 +153,7 @@ def _engine() -> Finding:
         return Finding("atheris", "missing", "not installed", "pip install atheris", required=True)
     try:
         done = subprocess.run(
-            [sys.executable, "-c", "import atheris"],
+            [sys.executable, "-P", "-c", "import fuzzfarm, atheris"],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,

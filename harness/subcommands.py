@@ -10,6 +10,11 @@ from typing import Any
 
 import click
 
+from fuzzfarm.harness.project_python import entry
+
+python_option = click.option(entry.OPTION, metavar="PATH", expose_value=False, help=entry.HELP)
+"""Shows `--python` in a command's help. `entry.enter` has taken it before click sees it."""
+
 
 class Verbs(click.Group):
     """A group that loads the subcommand `list` from the module `<package>.list`.

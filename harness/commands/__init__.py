@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.subcommands import Verbs
+from fuzzfarm.harness.subcommands import Verbs, python_option
 
 VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "clean", "doctor")
 OFFERS = "fuzzfarm.verbs"
@@ -12,6 +12,7 @@ OFFERS = "fuzzfarm.verbs"
 
 
 @click.group(cls=Verbs, package="fuzzfarm.harness.commands", verbs=VERBS, offers=OFFERS)
+@python_option
 @click.version_option(package_name="fuzzfarm")
 def fuzz() -> None:
     """Fuzz Python libraries, Hypothesis tests and network servers."""

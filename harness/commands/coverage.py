@@ -17,6 +17,7 @@ from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
 from fuzzfarm.harness.runs.planning import selected
+from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -38,6 +39,7 @@ MAX_FOLDER_NAME = 120
 @click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
+@python_option
 @no_sandbox
 def command(
     selections: tuple[str, ...],

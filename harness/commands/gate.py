@@ -27,6 +27,7 @@ from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.planning import Plan, selected
+from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -84,6 +85,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
+@python_option
 @no_sandbox
 @summarized(_sinks)
 def command(**given: Any) -> int:

@@ -20,6 +20,7 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
+from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -33,6 +34,7 @@ TIMES = "Replay N times, each time in a new process."
 @click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
+@python_option
 @no_sandbox
 def command(
     what: str,

@@ -20,6 +20,7 @@ from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.planning import planned
 from fuzzfarm.harness.runs.request import CRASH_KINDS, RunRequest
+from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
 ENGINE = (
@@ -65,6 +66,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
 @sandbox_argument
+@python_option
 @summarized(sinks)
 def command(
     as_json: bool, junit: pathlib.Path | None, metrics_port: int | None, fail_on: str, **fields: Any

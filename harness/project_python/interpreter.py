@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 import shutil
 import subprocess
+import sys
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -26,6 +27,11 @@ class Interpreter(NamedTuple):
     abi: str
     """The suffix of its extension modules. Interpreters with the same one can share packages."""
     prefix: str
+
+    @property
+    def is_current(self) -> bool:
+        """Whether this process already runs in its environment."""
+        return pathlib.Path(self.prefix).resolve() == pathlib.Path(sys.prefix).resolve()
 
 
 def probe(given: str) -> Interpreter:

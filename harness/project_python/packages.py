@@ -26,7 +26,7 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 INSTALL_LIMIT_S: Final = 600.0
 _NO_WHEEL: Final = re.compile(r"No solution found|no usable wheels|distribution or wheel for")
-_OFFLINE: Final = re.compile(r"network|Failed to fetch|not found in the (package registry|cache)")
+_OFFLINE: Final = re.compile(r"network|Failed to fetch|provided package locations|in the cache")
 
 
 def provide(python: Interpreter, folders: Sequence[str], cache: pathlib.Path) -> pathlib.Path:

@@ -38,7 +38,7 @@ def continue_in(given: str, program: str, package: str, *, is_named: bool) -> in
         python = probe(given)
         if is_named and sys.argv[1] == "run":
             entry.remember(python.executable)
-        if pathlib.Path(python.prefix).resolve() == pathlib.Path(sys.prefix).resolve():
+        if python.is_current:
             return None
         variables = variables_for(python)
     except FarmError as error:

@@ -21,6 +21,8 @@ from typing import Any, Final, Self
 
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.project_python.switch import variables_for
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.support import descriptors, temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -53,6 +55,15 @@ def run(request: RunRequest | Mapping[str, Any]) -> Run:
     later, such as an unknown target, are raised by the iterator.
     """
     return Run(request if isinstance(request, RunRequest) else RunRequest.from_dict(request))
+
+
+def _interpreter(request: RunRequest) -> tuple[str, dict[str, str] | None, str]:
+    """Return the interpreter of a request, its variables, and the folder that has the farm."""
+    python = None if request.python is None else probe(os.fspath(request.python))
+    if python is None or python.is_current:
+        return sys.executable, None, early_start.ROOT
+    variables = variables_for(python)
+    return python.executable, variables, variables["PYTHONPATH"].partition(os.pathsep)[0]
 
 
 class Run(Iterator[dict[str, Any]]):
@@ -101,6 +112,7 @@ class _Process:
         self._offset = 0
         self._unread = bytearray()
         self._finished = False
+        python, variables, root = _interpreter(request)
         with contextlib.ExitStack() as stack:
             self._events, self._log = map(descriptors.of_memory, ("events", "log"))
             stack.callback(os.close, self._events)
@@ -110,7 +122,8 @@ class _Process:
             with theirs:
                 passed = (theirs.fileno(), self._events)
                 self._child = subprocess.Popen(
-                    [sys.executable, "-P", "-c", _PROGRAM, early_start.ROOT, *map(str, passed)],
+                    [python, "-P", "-c", _PROGRAM, root, *map(str, passed)],
+                    env=variables,
                     stdin=subprocess.DEVNULL,
                     stdout=self._log,
                     stderr=self._log,

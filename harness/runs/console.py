@@ -94,7 +94,8 @@ class Console:
         elif self._end_s is not None:
             how_long = f"for {started.budget_s:g} s"
         jobs = counted(len(started.jobs), "job")
-        self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}")
+        python = f", {started.python}" if started.python else ""
+        self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}{python}")
         for job in started.jobs:
             self._state[job] = "waiting"
         if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):

@@ -25,6 +25,8 @@ class RunStarted(NamedTuple):
     command: str
     executions: int | None = None
     """The number of executions after which each job stops, or None if only time limits it."""
+    python: str = ""
+    """The version and the environment of the interpreter that runs the project's code."""
 
 
 class Compared(NamedTuple):

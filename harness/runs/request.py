@@ -54,6 +54,8 @@ class RunRequest:
     """Kinds of crashes that result in exit code 1. It may be empty."""
     sandbox: bool = True
     """Whether the sandbox applies. If it does, `$FUZZ_SANDBOX` chooses its mode."""
+    python: str | os.PathLike[str] | None = None
+    """The interpreter or environment for the project's code. The default is the caller's."""
 
     def __post_init__(self) -> None:
         for field in dataclasses.fields(self):
@@ -162,6 +164,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "consent": ("--yes", (bool,), "true or false"),
     "fail_on": ("--fail-on", (str,), "a list of strings"),
     "sandbox": ("--no-sandbox", (bool,), "true or false"),
+    "python": ("--python", _PATH, "a path"),
 }
 """For each field: its option, the types of its value or of its items, and their description."""
 _LISTS: Final = frozenset({"selections", "pytest", "pins", "seeds", "fail_on"})

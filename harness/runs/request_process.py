@@ -12,6 +12,7 @@ import sys
 import time
 
 from fuzzfarm.harness import early_start, signals
+from fuzzfarm.targets.support import farm_packages
 
 TYPE_CHECKING = False  # importing `typing` would delay the first worker
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ def main() -> int:
 
 def _serve(control: int, output: _Output) -> int:
     try:
+        farm_packages.prefer_own_libraries()
         early_start.begin()
         from fuzzfarm.harness.workers import startup
 

@@ -28,6 +28,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
 from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready, Sighting
@@ -115,6 +116,7 @@ class Supervisor:
                 parallel=options.parallel,
                 command=options.command,
                 executions=options.executions,
+                python=entry.description(),
             )
         )
         try:
