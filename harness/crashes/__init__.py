@@ -1,1 +1,1 @@
-"""Crashes: their facts on disk, the rulings of persons on them, and the inputs that are kept."""
+"""Stored crashes: their records on disk, the triage decisions about them, and regression inputs."""

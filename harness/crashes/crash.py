@@ -1,7 +1,8 @@
-"""What is known of a crash, as plain values: from one sighting, or merged from many.
+"""The record of a crash as plain values, built from one occurrence or merged from many.
 
-A crash is the sum of facts that only grow: `merge` is a pure union, so that the crashes of many
-machines can be joined in any order, any number of times. Its state follows from the facts.
+The facts about a crash only accumulate. `merge` is a union without side effects, so the crashes of
+many machines can be merged in any order and any number of times. A crash's state is derived from
+its facts.
 """
 
 from __future__ import annotations
@@ -21,43 +22,50 @@ from fuzzfarm.targets.support.masking import mask
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
 
 FORMAT = 2
-"""Version of `crash.json`; 1 had one state instead of the facts that it follows from."""
+"""The format version of `crash.json`.
+
+Version 1 stored the state instead of the facts that determine it.
+"""
 
 SPLIT = "|split "
-"""Stands in a fingerprint before the text by which a person told a part of a crash from the rest.
-"""
+"""The separator in a fingerprint before the text by which a user split off a part of a crash."""
 AS = " as "
-"""Stands behind a run's name before the id under which a run's sightings were merged in."""
+"""The separator between a run's name and the original crash ID of occurrences that were merged
+in."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Sighting:
-    """A failing execution (`count`: so many alike since the last one recorded of this run)."""
+    """An occurrence of a crash.
+
+    `count` is the number of such failures since this run last recorded one.
+    """
 
     target: str
     check: str
     subject: str
     package: str
-    """Distribution of the subject; the subject's name when it is part of the farm."""
+    """The distribution of the subject, or the subject's name if it is part of the farm."""
     subject_version: str | None
     failure: Failure
     own: tuple[str, ...]
-    """Module prefixes of the subject, which name the crash."""
+    """The prefixes of the subject's modules, whose stack frames identify the crash."""
     data: bytes
     run: str
     time_s: float
     count: int = 1
     requirements: tuple[str, ...] = ()
-    """What `--with` added to the subject's environment."""
+    """The requirements that `--with` added to the subject's environment."""
     failed: int = 0
-    """How many of `tries` executions in clean processes failed, if it was tried already."""
+    """The number of the `tries` replays in clean processes that failed, if the input was
+    replayed."""
     tries: int = 0
     source: str = ""
-    """Digest of the subject's code, where it came from a folder."""
+    """The digest of the subject's code, if it came from a local folder."""
 
     @property
     def crash(self) -> str:
-        """The id of the crash that this is a sighting of."""
+        """The ID of the crash that this is an occurrence of."""
         line = fingerprint.fingerprint(self.failure, self.own)
         return fingerprint.crash_id(self.target, self.package, line)
 
@@ -67,7 +75,7 @@ _Fact = TypeVar("_Fact", Trial, Issue, Bisection)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Crash:
-    """All sightings of one fingerprint in one target and package."""
+    """All occurrences of one fingerprint in one target and package."""
 
     id: str
     target: str
@@ -78,16 +86,18 @@ class Crash:
     subjects: tuple[str, ...]
     checks: tuple[str, ...]
     runs: Mapping[str, Seen]
-    """Sightings by the name of the run."""
+    """The occurrences in each run, by the name of the run."""
     example: Example
     aliases: tuple[str, ...] = ()
-    """Ids that mean it as well: by older versions of the fingerprint, or merged by a person."""
+    """Other IDs of this crash, from older fingerprint versions or from crashes that a user merged
+    into it.
+    """
     trials: Mapping[str, Trial] = dataclasses.field(default_factory=dict)
-    """The newest trial of each version and outcome, by `Trial.key`."""
+    """The newest reproduction attempt for each version and outcome, by `Trial.key`."""
     issues: Mapping[str, Issue] = dataclasses.field(default_factory=dict)
-    """Issues by repository, `OWNER/NAME`."""
+    """The issues filed for this crash, by repository (`OWNER/NAME`)."""
     bisections: Mapping[str, Bisection] = dataclasses.field(default_factory=dict)
-    """Bisections by what was searched: `package NAME` or `git PATH`."""
+    """The bisections, by the history that was searched: `package NAME` or `git PATH`."""
 
     @property
     def scope(self) -> Scope:
@@ -96,12 +106,14 @@ class Crash:
 
     @property
     def split(self) -> str:
-        """The end of its fingerprint if it is a part that a person split off, or else nothing."""
+        """The fingerprint's suffix if a user split this crash off from another, and otherwise
+        empty.
+        """
         return "".join(self.fingerprint.partition(SPLIT)[1:])
 
     @property
     def state(self) -> str:
-        """State, one of `STATES`."""
+        """The state of the crash, which is one of `STATES`."""
         return state(
             self.trials.values(),
             seen_s=self.first_s,
@@ -112,17 +124,20 @@ class Crash:
 
     @property
     def reproduced(self) -> str:
-        """How often the example failed again when tried: `3/3`; empty before."""
+        """The share of replays in which the example failed, such as `3/3`.
+
+        It is empty before the first replay.
+        """
         return self.example.reproduced
 
     @property
     def versions(self) -> tuple[str, ...]:
-        """Versions of the subject that were seen failing."""
+        """The versions of the subject in which the crash occurred."""
         return tuple(sorted({version for seen in self.runs.values() for version in seen.versions}))
 
     @property
     def title(self) -> str:
-        """Title of one line, as a person would write it."""
+        """The one-line title of the crash."""
         return self.example.title
 
     @property
@@ -132,27 +147,27 @@ class Crash:
 
     @property
     def count(self) -> int:
-        """Sightings over all runs."""
+        """The number of occurrences over all runs."""
         return sum(seen.count for seen in self.runs.values())
 
     @property
     def first_s(self) -> float:
-        """When it was first seen, Unix seconds."""
+        """The time of the first occurrence, in Unix seconds."""
         return min(seen.first_s for seen in self.runs.values())
 
     @property
     def last_s(self) -> float:
-        """When it was last seen, Unix seconds."""
+        """The time of the last occurrence, in Unix seconds."""
         return max(seen.last_s for seen in self.runs.values())
 
     @property
     def replay(self) -> str:
-        """The command that shows it again."""
+        """The command that reproduces the crash."""
         return f"fuzz replay {self.id}"
 
 
 def of(sighting: Sighting) -> Crash:
-    """The crash as known from one sighting."""
+    """Return the record of a crash that has only this one occurrence."""
     line = fingerprint.fingerprint(sighting.failure, sighting.own)
     version = sighting.subject_version
     selection = f"{sighting.target}:{sighting.check}@{sighting.subject}"
@@ -185,9 +200,10 @@ def of(sighting: Sighting) -> Crash:
 
 
 def named(crash: Crash) -> Crash:
-    """The crash under the id that today's fingerprint gives it; all older ids are aliases.
+    """Return the crash with the ID of the current fingerprint version, and its older IDs as
+    aliases.
 
-    An id that a person chose stays, and so does the part that a person split off.
+    An ID that a user chose by merging is kept, and so is a split that a user made.
     """
     example, scope, split = crash.example, crash.scope, crash.split
     failure = with_part(example.failure, scope, split)
@@ -204,7 +220,10 @@ def named(crash: Crash) -> Crash:
 
 
 def own_ids(crash: Crash) -> tuple[str, ...]:
-    """Return the IDs that follow from the stored fingerprint. Any other was chosen by a person."""
+    """Return the IDs that follow from the stored fingerprint.
+
+    A crash has any other ID because of a merge.
+    """
     note = crash.example.failure.masking
     if note is None or not note.ids:
         return (crash.scope.id_of(crash.fingerprint),)
@@ -227,7 +246,8 @@ def without_secrets(crash: Crash) -> Crash:
         title = mask(example.title)
     else:
         failure = with_part(failure, crash.scope, crash.split)
-        title = fingerprint.title(failure, example.own)  # the old one may end inside a secret
+        # The old title may be truncated inside a secret.
+        title = fingerprint.title(failure, example.own)
         if failure.masking and failure.masking.ids:
             line = failure.masking.fingerprint + crash.split
     if failure is example.failure and title == example.title:
@@ -237,19 +257,20 @@ def without_secrets(crash: Crash) -> Crash:
 
 
 def tried(crash: Crash, trial: Trial) -> Crash:
-    """The crash with one more trial of its example."""
+    """Return the crash with one more reproduction attempt of its example."""
     newest = _newest(crash.trials, {trial.key: trial})
     example = dataclasses.replace(crash.example, failed=trial.failed, tries=trial.tries)
-    # A version that does not fail any more says nothing about how reliable the example is.
+    # A version in which the bug is fixed is no evidence that the example is unreliable.
     known = example if trial.failed or not crash.example.failed else crash.example
     return dataclasses.replace(crash, trials=newest, example=known)
 
 
 def merge(a: Crash, b: Crash) -> Crash:
-    """What both say of the same crash: commutative, associative, idempotent.
+    """Merge two records of the same crash. The operation is commutative, associative and
+    idempotent.
 
-    The smallest input is kept (shorter first, then by bytes), but one that failed again is not
-    given up for one that was not tried. ValueError when they are different crashes.
+    The smaller input is kept (by length, then by bytes), but an input that has reproduced is never
+    replaced by one that was not replayed. Raise ValueError if the records are of different crashes.
     """
     if (a.id, a.target, a.package) != (b.id, b.target, b.package):
         raise ValueError(f"{a.id} and {b.id} are different crashes")
@@ -275,7 +296,10 @@ def _union(*several: Iterable[str], but: Iterable[str] = ()) -> tuple[str, ...]:
 
 
 def _newest(a: Mapping[str, _Fact], b: Mapping[str, _Fact]) -> dict[str, _Fact]:
-    """Latest fact of each key; facts of one moment are ordered by all that they say."""
+    """Return the latest fact for each key.
+
+    Facts with the same time are ordered by their content.
+    """
     facts = dict(a)
     for key, fact in b.items():
         facts[key] = max(facts.get(key, fact), fact, key=lambda one: (one.time_s, repr(one)))
@@ -283,7 +307,7 @@ def _newest(a: Mapping[str, _Fact], b: Mapping[str, _Fact]) -> dict[str, _Fact]:
 
 
 def _preference(crash: Crash) -> tuple[object, ...]:
-    """Orders examples totally: only equal ones compare as equal."""
+    """Return a sort key that puts the better example first. Only equal examples have equal keys."""
     example = crash.example
     rest = json.dumps([crash.fingerprint, example_record(example), example.failure.text])
     return (
@@ -298,7 +322,10 @@ def _preference(crash: Crash) -> tuple[object, ...]:
 
 
 def _joined(a: Seen, b: Seen) -> Seen:
-    """Two reports of the same run: counts only grow, so the greater one is the later one."""
+    """Merge two reports of the same run.
+
+    Counts only grow, so the greater count is the later one.
+    """
     return Seen(
         count=max(a.count, b.count),
         first_s=min(a.first_s, b.first_s),
@@ -308,9 +335,11 @@ def _joined(a: Seen, b: Seen) -> Seen:
 
 
 def example_record(example: Example) -> dict[str, Any]:
-    """The example as plain values for JSON: the input by its sha256, without the trace."""
+    """Convert an example to plain values for JSON, with the input's SHA-256 and without the
+    traceback text.
+    """
     failure = to_record(example.failure)
-    failure.pop("text")  # that is trace.txt
+    failure.pop("text")  # it is stored in trace.txt
     return {
         "sha256": example.sha256,
         "size_bytes": example.size_bytes,
@@ -327,7 +356,9 @@ def example_record(example: Example) -> dict[str, Any]:
 
 
 def to_json(crash: Crash) -> dict[str, Any]:
-    """All facts as plain values for JSON; the input by its sha256, the trace left out."""
+    """Convert a crash to plain values for JSON, with the input's SHA-256 and without the traceback
+    text.
+    """
     return {
         "format": FORMAT,
         "id": crash.id,

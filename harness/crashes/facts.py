@@ -1,4 +1,4 @@
-"""The facts that accumulate about a crash: sightings, issues, bisections and its example."""
+"""The facts that accumulate about a crash: its occurrences, issues, bisections and example."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from fuzzfarm.targets.support.masking import blanked
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Seen:
-    """The sightings of one crash in one run; times in Unix seconds."""
+    """The occurrences of one crash in one run. Times are in Unix seconds."""
 
     count: int
     first_s: float
     last_s: float
     versions: tuple[str, ...] = ()
-    """Versions of the subject that were seen failing."""
+    """The versions of the subject in which the crash occurred."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -32,9 +32,9 @@ class Issue:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Bisection:
-    """Between which versions (or revisions) the bug came and went; None: not known.
+    """The versions or revisions between which a bug was introduced and fixed. None means unknown.
 
-    `skipped` could not be tried.
+    `skipped` lists the versions that could not be tested.
     """
 
     time_s: float
@@ -47,31 +47,31 @@ class Bisection:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Example:
-    """The sighting that a crash is replayed with, and all that belongs to just this one."""
+    """The occurrence that is used to replay a crash, with all the data that is specific to it."""
 
     data: bytes
     selection: str
-    """What it failed on: `resp:parse@redis-py==8.1.0`."""
+    """The check and subject on which the input failed, such as `resp:parse@redis-py==8.1.0`."""
     requirements: tuple[str, ...]
     title: str
     failure: Failure
     own: tuple[str, ...]
     failed: int = 0
-    """How many of `tries` replays in clean processes failed."""
+    """The number of the `tries` replays in clean processes that failed."""
     tries: int = 0
     original_bytes: int | None = None
-    """Size before it was minimized; None: it was not."""
+    """The size of the input before it was minimized, or None if it was not minimized."""
     source: str = ""
-    """Digest of the code that it failed on, where that came from a folder."""
+    """The digest of the code on which the input failed, if that code came from a local folder."""
 
     @property
     def sha256(self) -> str:
-        """SHA-256 of the input, in hexadecimal."""
+        """The SHA-256 of the input, in hexadecimal."""
         return hashlib.sha256(self.data).hexdigest()
 
     @property
     def size_bytes(self) -> int:
-        """Size of the input in bytes."""
+        """The size of the input in bytes."""
         return len(self.data)
 
     @property
@@ -87,5 +87,5 @@ class Example:
 
     @property
     def reproduced(self) -> str:
-        """How often it failed again when tried: `3/3`; empty before."""
+        """The share of replays that failed, such as `3/3`. It is empty before the first replay."""
         return f"{self.failed}/{self.tries}" if self.tries else ""

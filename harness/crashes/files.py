@@ -1,4 +1,4 @@
-"""The files of one crash as they are read: in its folder, or in memory while it is imported."""
+"""Reads the files of one crash, from its folder or from memory during an import."""
 
 from __future__ import annotations
 
@@ -13,41 +13,47 @@ from typing import Protocol
 from fuzzfarm.harness.failures.failure import MAX_TEXT
 
 MAX_JSON_BYTES = 16 << 20
-"""No `crash.json` is larger: each run adds some hundred bytes."""
+"""The maximum size of a `crash.json`. Each run adds only a few hundred bytes."""
 TRACE_BYTES = 4 * MAX_TEXT
-"""Bytes of a trace that a crash keeps."""
+"""The maximum number of bytes that are read from a traceback file."""
 
 
 class Files(Protocol):
-    """What a crash is read from. OSError or ValueError when something there cannot be read."""
+    """The source of a crash's files.
+
+    Its methods raise OSError or ValueError if a file cannot be read.
+    """
 
     @property
     def folder(self) -> pathlib.Path:
-        """Folder of the crash; its name is the crash's id."""
+        """The folder of the crash, whose name is the crash ID."""
 
     def facts(self) -> bytes:
-        """Content of `crash.json`, at most `MAX_JSON_BYTES`."""
+        """Return the content of `crash.json`, which may have at most `MAX_JSON_BYTES`."""
 
     def trace(self) -> bytes:
-        """Beginning of `trace.txt`, at most `TRACE_BYTES`; empty without one."""
+        """Return the first `TRACE_BYTES` of `trace.txt`, or b"" if there is no such file."""
 
     def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Content of the file `name` if it has so many bytes; else None, however large it is."""
+        """Return the content of the file `name` if it has exactly this size.
+
+        Otherwise return None without reading it.
+        """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class OnDisk:
-    """The files in a folder."""
+    """The files of a crash in a folder on disk."""
 
     folder: pathlib.Path
 
     def facts(self) -> bytes:
-        """Content of `crash.json`."""
+        """Return the content of `crash.json`."""
         path = self.folder / "crash.json"
         return _checked_facts(path.read_bytes() if _size_bytes(path) <= MAX_JSON_BYTES else None)
 
     def trace(self) -> bytes:
-        """Beginning of `trace.txt`."""
+        """Return the beginning of `trace.txt`."""
         path = self.folder / "trace.txt"
         try:
             _size_bytes(path)
@@ -57,7 +63,7 @@ class OnDisk:
             return b""
 
     def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Content of a file of this size."""
+        """Return the content of a file if it has exactly this size, and otherwise None."""
         path = self.folder / name
         try:
             return path.read_bytes() if _size_bytes(path) == size_bytes else None
@@ -67,24 +73,24 @@ class OnDisk:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class InMemory:
-    """Files by name, as a folder of this name would hold them."""
+    """The files of a crash in memory, by name, as `folder` would contain them."""
 
     folder: pathlib.Path
     content: Mapping[str, bytes]
 
     def facts(self) -> bytes:
-        """Content of `crash.json`."""
+        """Return the content of `crash.json`."""
         if "crash.json" not in self.content:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
         data = self.content["crash.json"]
         return _checked_facts(data if len(data) <= MAX_JSON_BYTES else None)
 
     def trace(self) -> bytes:
-        """Beginning of `trace.txt`."""
+        """Return the beginning of `trace.txt`."""
         return self.content.get("trace.txt", b"")[:TRACE_BYTES]
 
     def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Content of a file of this size."""
+        """Return the content of a file if it has exactly this size, and otherwise None."""
         data = self.content.get(name)
         return data if data is not None and len(data) == size_bytes else None
 
@@ -96,7 +102,10 @@ def _checked_facts(data: bytes | None) -> bytes:
 
 
 def _size_bytes(path: pathlib.Path) -> int:
-    """The file's size; ValueError for a pipe or device, whose reading might never end."""
+    """Return the size of a regular file.
+
+    Raise ValueError for a pipe or device, which could be read for ever.
+    """
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):
         raise ValueError(f"{path.name} is no plain file")

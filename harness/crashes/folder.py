@@ -1,6 +1,8 @@
-"""One crash on disk: a folder with `crash.json` (facts), `input` (what to replay) and `trace.txt`
-(for people). What was damaged is named and never lost; what an older farm wrote is brought up to
-date on reading.
+"""Reads and writes the folder of one crash.
+
+The folder holds `crash.json` (the facts), `input` (the input to replay) and `trace.txt` (the
+traceback for display). A damaged folder is reported and never deleted. A crash from an older
+version of the farm is upgraded when it is read.
 """
 
 from __future__ import annotations
@@ -38,14 +40,17 @@ from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.home import Home, write_atomic
 
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
-"""Stands in each `crash.json` of this version; inside of a text its quotes would be escaped."""
+"""The bytes that occur in every `crash.json` of this fingerprint version.
+
+They cannot occur inside a JSON string, where the quotes would be escaped.
+"""
 _VERSIONS = re.compile(rb'"(format|fingerprint_version)":\s*(\d{1,4})\b')
 _Fact = TypeVar("_Fact", Seen, Trial, Issue, Bisection)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Problem:
-    """A crash folder that cannot be read. It stays where it is; `reason` says what is wrong."""
+    """A crash folder that cannot be read, and is left untouched. `reason` describes the damage."""
 
     id: str
     path: pathlib.Path
@@ -56,20 +61,25 @@ class Problem:
 
 
 def read(folder: pathlib.Path) -> Crash | Problem | None:
-    """None when there is no such folder; a folder that is not a crash is a problem.
+    """Read a crash folder. Return None if it does not exist, and a `Problem` if it is not a valid
+    crash.
 
-    The crash has the id that today's fingerprint gives it, which may not be the folder's name.
+    The crash has the ID of the current fingerprint version, which may differ from the folder's
+    name.
     """
     return _read(OnDisk(folder)) if folder.exists() else None
 
 
 def parse(name: str, content: Mapping[str, bytes]) -> Crash | Problem:
-    """The crash that a folder called `name` with these files would be."""
+    """Parse a crash from files in memory, as if they were in a folder called `name`."""
     return _read(InMemory(pathlib.Path(name), content))
 
 
 def is_of_today(folder: pathlib.Path) -> bool:
-    """Whether the crash has the name of today, told without reading all of it; False: perhaps."""
+    """Return True if the crash has the current fingerprint version, without parsing it.
+
+    False means that it may be older.
+    """
     try:
         return _OF_TODAY in OnDisk(folder).facts()
     except (OSError, ValueError):
@@ -77,7 +87,7 @@ def is_of_today(folder: pathlib.Path) -> bool:
 
 
 def is_newer(folder: pathlib.Path) -> bool:
-    """Whether a newer farm has written the crash, told without reading all of it."""
+    """Return whether a newer version of the farm wrote the crash, without parsing it."""
     try:
         found = _VERSIONS.findall(OnDisk(folder).facts())
     except (OSError, ValueError):
@@ -86,8 +96,11 @@ def is_newer(folder: pathlib.Path) -> bool:
 
 
 def failed_on(folder: pathlib.Path, names: Collection[str]) -> bool:
-    """Whether the crash's example may have failed on one of these, told without reading all of it;
-    True also when that cannot be told."""
+    """Return whether the crash's example may have failed on one of these selections, without
+    parsing it.
+
+    Return True as well if the file is unreadable or looks incomplete.
+    """
     texts = "|".join(re.escape(json.dumps(name)[:-1]) for name in names)
     wanted = rf'"selection":\s*(?:{texts})(?:==|")'.encode()
     try:
@@ -117,12 +130,12 @@ def _read(files: Files) -> Crash | Problem:
 
 
 def create(home: Home, crash: Crash) -> None:
-    """A folder appears whole or not at all."""
+    """Create the folder of a new crash atomically."""
     home.crashes.mkdir(parents=True, exist_ok=True)
     staging = pathlib.Path(tempfile.mkdtemp(prefix=f".{crash.id}.", dir=home.crashes))
     try:
-        staging.chmod(0o755)  # mkdtemp says 0700; others may read a home
-        # Nobody reads them before the folder has its name, so each is written where it stays.
+        staging.chmod(0o755)  # mkdtemp uses 0700, but other users may read a state directory
+        # No reader sees these files before the folder is renamed, so they need no temporary names.
         _write(staging / "input", crash.data)
         _write(staging / "trace.txt", _trace(crash))
         _write(staging / "crash.json", _encoded(crash))
@@ -133,7 +146,10 @@ def create(home: Home, crash: Crash) -> None:
 
 
 def update(home: Home, known: Crash, crash: Crash) -> None:
-    """The moment at which `crash.json` is replaced is the moment at which the crash changes."""
+    """Update the stored crash `known` to `crash`.
+
+    The change takes effect atomically when `crash.json` is replaced.
+    """
     folder = home.crash(crash.id)
     if crash.example != known.example:
         write_atomic(folder / "input.next", crash.data)
@@ -147,7 +163,7 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
 
 
 def _write(path: pathlib.Path, data: bytes) -> None:
-    """Write a new file that outlasts a power cut from then on."""
+    """Write a new file and sync it to disk, so that it survives a power failure."""
     with path.open("xb") as file:
         file.write(data)
         file.flush()
@@ -223,7 +239,10 @@ def _texts(record: Any) -> tuple[str, ...]:
 
 
 def _number(record: Any) -> int:
-    """A count or size; TypeError or ValueError for what is none, as a file by hand may say."""
+    """Return a count or size.
+
+    Raise TypeError or ValueError for an invalid one, as a hand-edited file may have.
+    """
     number = int(record)
     if not 0 <= number < 1 << 63:
         raise ValueError("a number in it is negative or huge")
@@ -231,7 +250,10 @@ def _number(record: Any) -> int:
 
 
 def _moment(record: Any) -> float:
-    """Unix seconds; ValueError for NaN and infinity, which `json` lets pass."""
+    """Return a time in Unix seconds.
+
+    Raise ValueError for NaN and infinity, which `json` accepts.
+    """
     time_s = float(record)
     if not math.isfinite(time_s):
         raise ValueError("a time in it is no number")
@@ -253,7 +275,10 @@ _CASTS: dict[str, Any] = {
 
 
 def _facts(kind: type[_Fact], record: dict[str, Any]) -> dict[str, _Fact]:
-    """Facts by key, every field of its type; texts may be None where nothing is known."""
+    """Decode facts by key, converting each field to its type.
+
+    A string field may be None if it is unknown.
+    """
     facts: dict[str, _Fact] = {}
     for key, fact in record.items():
         fields: dict[str, Any] = {
@@ -265,12 +290,12 @@ def _facts(kind: type[_Fact], record: dict[str, Any]) -> dict[str, _Fact]:
 
 
 def _text(files: Files) -> str:
-    """The first `MAX_TEXT` characters of the trace, however large the file is."""
+    """Return the first `MAX_TEXT` characters of the traceback, however large the file is."""
     return files.trace().decode("utf-8", "backslashreplace")[:MAX_TEXT]
 
 
 def _input(files: Files, sha256: str, size_bytes: int) -> bytes:
-    """The input that `crash.json` means, also when the last update was cut short."""
+    """Return the input whose hash is in `crash.json`, even if the last update was interrupted."""
     for name in ("input", "input.next"):
         data = files.of_size(name, size_bytes)
         if data is not None and hashlib.sha256(data).hexdigest() == sha256:

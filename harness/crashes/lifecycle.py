@@ -1,7 +1,8 @@
-"""The life of a crash: its state, as it follows from trials in clean processes and what came of it.
+"""Derives the state of a crash from its reproduction attempts, its minimization and its issues.
 
-New, then confirmed or flaky, minimized, filed, fixed, perhaps regressed. Nothing here is stored but
-trials: homes that are merged agree on the state because they agree on the facts.
+A crash starts as new, becomes confirmed or flaky, and may then be minimized, filed, fixed and
+regressed. The state itself is never the source of truth, so merged state directories agree on it
+because they agree on the facts.
 """
 
 from __future__ import annotations
@@ -12,18 +13,27 @@ from collections.abc import Iterable, Sequence
 from packaging.version import InvalidVersion, Version
 
 STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed")
-"""Not tried · did not fail each time · failed each time · also made small · also filed · does not
-fail in the newest version that was tried · failed again after that."""
+"""The states of a crash.
+
+- `new`: it has not been replayed.
+- `flaky`: it did not fail in every replay.
+- `confirmed`: it failed in every replay.
+- `minimized`: its input has also been minimized.
+- `filed`: it also has an issue.
+- `fixed`: it does not fail in the newest version that was tried.
+- `regressed`: it failed again after it was fixed.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Trial:
-    """A trial at `time_s` (Unix): of `tries` replays in clean processes of one version, `failed`
+    """A reproduction attempt at `time_s` (Unix seconds), in which `failed` of `tries` replays
     failed.
 
-    `version` is None for a subject without versions; `reason` is suspected when some passed.
-    `source` is a digest of the subject's code where that came from a folder: there, it and not the
-    version tells whether something changed.
+    The replays run in clean processes, on one version of the subject. `version` is None for a
+    subject without versions. `reason` is the suspected cause if some replays passed. `source` is a
+    digest of the subject's code if that came from a local folder. In that case the digest, and not
+    the version, shows whether the code has changed.
     """
 
     version: str | None
@@ -35,7 +45,10 @@ class Trial:
 
     @property
     def key(self) -> str:
-        """Trials of the same version and outcome replace each other."""
+        """The version and outcome of the attempt.
+
+        A newer attempt replaces an older one with the same key.
+        """
         return f"{self.version or ''} {'failed' if self.failed else 'passed'}".strip()
 
 
@@ -47,10 +60,10 @@ def state(
     minimized: bool,
     filed: bool,
 ) -> str:
-    """State, one of `STATES`; `seen_s` is when it was first seen, `seen_in` are the versions it was
-    seen in.
+    """Return the state of a crash, which is one of `STATES`.
 
-    The newest version that was tried decides, and of that the latest trial.
+    `seen_s` is the time of its first occurrence, and `seen_in` lists the versions in which it
+    occurred. The latest attempt on the newest version decides.
     """
     ordered = sorted(trials, key=_order)
     if not ordered:
@@ -61,7 +74,7 @@ def state(
         reliable = bool(failing) and failing[-1].failed == failing[-1].tries
         return "fixed" if reliable and _is_later(last, failing, seen_s, seen_in) else "flaky"
     if last.failed < last.tries:
-        return "flaky"  # also after trials in which all passed: that was luck, not a fix
+        return "flaky"  # even after attempts that all passed, which were luck and not a fix
     before = [trial for trial in ordered if not trial.failed and _is_before(trial, last)]
     if any(
         _is_later(trial, failing[:-1], seen_s, seen_in) for trial in before if _differ(trial, last)
@@ -81,9 +94,9 @@ def _is_before(a: Trial, b: Trial) -> bool:
 def _is_later(
     passed: Trial, failing: Sequence[Trial], seen_s: float, seen_in: Sequence[str]
 ) -> bool:
-    """Whether a trial passed where the bug had been: after it, in versions or in time.
+    """Return whether a passing attempt came after the bug, in version order or in time.
 
-    In the very version, or the very code, that failed before nothing can have been fixed.
+    An attempt on the same version or the same code that failed before is no evidence of a fix.
     """
     if passed.source:
         return seen_s < passed.time_s and all(_differ(passed, trial) for trial in failing)
@@ -97,12 +110,12 @@ def _is_later(
 
 
 def _differ(one: Trial, other: Trial) -> bool:
-    """Whether the code of two trials may not have been the same."""
+    """Return whether two attempts may have run different code."""
     return not one.source or one.source != other.source
 
 
 def version_key(text: str | None) -> Version:
-    """Orders versions; whatever is none comes before all that are."""
+    """Return a sort key for a version. A missing or invalid version sorts before all valid ones."""
     try:
         return Version(text or "0.dev0")
     except InvalidVersion:

@@ -14,26 +14,27 @@ from fuzzfarm.harness.failures.fingerprint import coarser, title
 from fuzzfarm.targets.support.moved import current_name
 
 NAME = "fuzzfarm"
-"""The package that holds the rooms."""
+"""The package that contains the farm's top-level packages, such as `targets` and `harness`."""
 TYPES = {"harness.failure.Hang": "Hang", "targets.oracles.Violation": "Violation"}
-"""Classes of the farm's own, as they were called in failures → as they are."""
+"""The current names of the farm's own exception classes, keyed by their names in older failures."""
 _CHILD = re.compile(r"(?P<place>.+)/harness/children/(\w+/)*\w+\.py")
-"""File of whatever drove the subject."""
+"""A pattern for the file of the child process that ran the subject in older versions."""
 _ROOMS = frozenset(("targets", "harness", "triage", "reports"))
 
 
 def today(failure: Failure) -> Failure:
-    """The failure with the names that it would have if it happened now.
+    """Return an old failure with the module and class names that it would have now.
 
-    The farm's frames are known by where they lie: beside those of the child that drove the subject.
-    A project of the user's may have packages that are called like the rooms.
+    The farm's frames are recognized by their files, which are in the same tree as those of the
+    child process. Module names are not enough, because a user's project may also have a package
+    called `targets` or `harness`.
     """
     places = {place for frame in _frames(failure) for place in _place_of_farm(frame)}
     return _renamed(failure, tuple(places))
 
 
 def today_modules(names: tuple[str, ...]) -> tuple[str, ...]:
-    """Prefixes of modules: those that the farm has by this name are below its package now."""
+    """Return module prefixes with `fuzzfarm.` added to those that name the farm's own modules."""
     return tuple(f"{NAME}.{name}" if _is_ours(name) else name for name in names)
 
 
@@ -55,7 +56,9 @@ def _frames(failure: Failure) -> Iterator[Frame]:
 
 
 def _place_of_farm(frame: Frame) -> Iterator[str]:
-    """The folder that the rooms lay in, if this frame is of a child."""
+    """Yield the folder that contained the farm's packages, if this frame belongs to a child
+    process.
+    """
     found = _CHILD.fullmatch(frame.file)
     if found and (frame.module == "__main__" or frame.module.startswith("harness.children.")):
         yield found["place"]
@@ -84,7 +87,9 @@ def _frame(frame: Frame, places: tuple[str, ...]) -> Frame:
 
 
 def _is_ours(module: str) -> bool:
-    """Whether the farm has a module of this name, or had one below a package that it has."""
+    """Return whether this is the old name of one of the farm's modules, without the `fuzzfarm.`
+    prefix.
+    """
     if module.partition(".")[0] not in _ROOMS or "." not in module:
         return False
     if module.startswith("harness.children."):

@@ -51,7 +51,7 @@ def known(home: Home, ids: Sequence[str]) -> Crash | Problem | None:
 
 
 def crashes(home: Home) -> list[Crash]:
-    """Return all pending facts."""
+    """Return the crash records that are waiting to be merged into the store."""
     return [crash for _, crash in _entries(home)]
 
 
@@ -65,7 +65,7 @@ def take(home: Home) -> Iterator[Crash]:
 def _entries(home: Home, prefix: str = "") -> Iterator[tuple[pathlib.Path, Crash]]:
     try:
         entries = sorted((home.crashes / FOLDER).iterdir())
-    except OSError:  # most homes never have this folder
+    except OSError:  # most state directories never have this folder
         return
     for entry in entries:
         if entry.name.startswith(prefix):

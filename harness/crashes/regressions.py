@@ -1,4 +1,5 @@
-"""Inputs that once failed and are kept for ever: `regressions/<check>/<crash-id>` of a target."""
+"""Regression inputs, which once failed and are kept in a target's
+`regressions/<check>/<crash-id>`."""
 
 from __future__ import annotations
 
@@ -16,7 +17,9 @@ _ID = re.compile(r"crash-[0-9a-f]{12}")
 
 
 def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
-    """Crash id and input of all that was kept for the check, with the target or in the project."""
+    """Yield the crash ID and data of each regression input of the check, from the target and the
+    project.
+    """
     found = selected.found
     seen: set[str] = set()
     for place in dict.fromkeys((found.corpus, rulings.place(found))):
@@ -28,7 +31,7 @@ def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
 
 
 def keep(found: Found, check: str, crash: str, data: bytes) -> pathlib.Path:
-    """Write an input where later runs replay it first; returns the file."""
+    """Store a regression input, which later runs replay first, and return its path."""
     path = rulings.place(found) / FOLDER / check / crash
     path.parent.mkdir(parents=True, exist_ok=True)
     write_atomic(path, data)

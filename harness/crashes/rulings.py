@@ -1,7 +1,8 @@
-"""What persons decided of crashes: tolerated, one and the same, or two; a file in the repository.
+"""Triage decisions, stored in the repository: which crashes are accepted, merged or split.
 
-`rulings.json` of a target lies beside its corpus, so that it is reviewed and kept with the code;
-that of a target which is installed elsewhere lies in the user's project, in `.fuzzfarm/<target>/`.
+A target's `rulings.json` is next to its corpus, so that it is reviewed and versioned with the code.
+For a target that is installed elsewhere, the file is in `.fuzzfarm/<target>/` of the user's
+project.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ FORMAT = 1
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Accepted:
-    """A crash of `package` that is tolerated: still counted, and told when it stops happening."""
+    """The decision to tolerate a crash of `package`.
+
+    The crash is still counted, and the user is notified when it stops happening.
+    """
 
     crash: str
     package: str
@@ -36,7 +40,7 @@ class Accepted:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Merged:
-    """`crash` is the same bug as `into`, and is counted there."""
+    """The decision that `crash` is the same bug as `into`, and is counted under that ID."""
 
     crash: str
     into: str
@@ -45,7 +49,9 @@ class Merged:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Split:
-    """Sightings of `crash` whose message or stack contains `where` are another bug."""
+    """The decision that occurrences of `crash` whose message or stack contains `where` are another
+    bug.
+    """
 
     crash: str
     where: str
@@ -54,45 +60,50 @@ class Split:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Rulings:
-    """All that persons decided of one target's crashes."""
+    """All triage decisions about the crashes of one target."""
 
     accepted: tuple[Accepted, ...] = ()
     merged: tuple[Merged, ...] = ()
     split: tuple[Split, ...] = ()
 
     def acceptance(self, crash: Crash) -> Accepted | None:
-        """Why this crash is tolerated; None when it is not."""
+        """Return the decision that accepts this crash, or None if it is not accepted."""
         names = {crash.id, *crash.aliases}
         return next((item for item in self.accepted if item.crash in names), None)
 
     def ruled(self, crash: Crash) -> Crash:
-        """The crash under the id that persons gave it: first its part, then what it belongs to."""
-        crash = whole(crash)  # a split may have been taken back
+        """Return the crash under the ID that the decisions give it.
+
+        Splits are applied first, then merges.
+        """
+        crash = whole(crash)  # a split may have been undone
         names = {crash.id, *crash.aliases}
         for item in self.split:
             if item.crash in names and item.where in _all_text(crash):
                 line = f"{crash.fingerprint.partition(SPLIT)[0]}{SPLIT}{item.where}"
                 crash = named(dataclasses.replace(crash, id="", fingerprint=line, aliases=()))
                 break
-        for _ in self.merged:  # one may lead to the next
+        for _ in self.merged:  # merges may form a chain
             names = {crash.id, *crash.aliases}
             into = {item.into for item in self.merged if names & {item.crash, item.into}}
             chosen = min(into - {item.crash for item in self.merged}, default=min(into, default=""))
             if chosen in ("", crash.id):
                 break
             aliases = tuple(sorted((names | into) - {chosen}))
-            # Counts of one run under two ids add up, so they must not be taken for one report.
+            # The counts of one run under two IDs must be added, so they need different keys.
             runs = {f"{run}{AS}{crash.id}": seen for run, seen in crash.runs.items()}
             crash = dataclasses.replace(crash, id=chosen, aliases=aliases, runs=runs)
         return crash
 
 
 NONE = Rulings()
-"""Nobody decided anything."""
+"""The empty set of decisions."""
 
 
 def whole(crash: Crash) -> Crash:
-    """The crash that this is a part of, if a person split it off; else the crash itself."""
+    """Return the crash from which a user split this one off, or the crash itself if it was not
+    split off.
+    """
     line, mark, _ = crash.fingerprint.partition(SPLIT)
     if not mark or crash.id not in own_ids(crash):
         return crash
@@ -100,9 +111,10 @@ def whole(crash: Crash) -> Crash:
 
 
 def place(found: Found, start: pathlib.Path | None = None) -> pathlib.Path:
-    """The folder of a target's rulings and regressions, in the repository that is being worked on.
+    """Return the folder for a target's triage decisions and regression inputs, in the current
+    repository.
 
-    `start` is where to look for the project from (default: the working directory).
+    The search for the project begins at `start`, which defaults to the working directory.
     """
     project = find_project(start or pathlib.Path.cwd())
     if project is not None:
@@ -117,7 +129,10 @@ def place(found: Found, start: pathlib.Path | None = None) -> pathlib.Path:
 
 
 def read(folder: pathlib.Path) -> Rulings:
-    """The rulings in `folder`; none without a file; FarmError when it cannot be understood."""
+    """Read the decisions in `folder`, or return `NONE` if there is no file.
+
+    Raise FarmError if the file is invalid.
+    """
     path = folder / FILE
     try:
         record: dict[str, Any] = json.loads(_without_last_commas(text_of(path.read_bytes())))
@@ -140,7 +155,7 @@ def read(folder: pathlib.Path) -> Rulings:
 
 
 def _checked(item: dict[str, str]) -> dict[str, str]:
-    """A ruling with its ids as the farm writes them. ValueError for one that no crash can have."""
+    """Return a decision with its crash IDs normalized. Raise ValueError if an ID is malformed."""
     ids = {key: item[key].strip().lower() for key in ("crash", "into") if key in item}
     for name in ids.values():
         if not re.fullmatch("crash-[0-9a-f]{12}", name):
@@ -149,12 +164,12 @@ def _checked(item: dict[str, str]) -> dict[str, str]:
 
 
 def _without_last_commas(text: str) -> str:
-    """JSON without a comma behind the last item, which stays when a person removes a ruling."""
+    """Remove trailing commas from JSON, which remain when a user deletes a decision by hand."""
     return re.sub(r'("(?:[^"\\]|\\.)*+"?)|,(?=\s*+[\]}])', lambda found: found[1] or " ", text)
 
 
 def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
-    """Store the rulings in `folder`, sorted, for a small diff; returns the file."""
+    """Write the decisions to `folder`, sorted to keep diffs small, and return the file's path."""
     folder.mkdir(parents=True, exist_ok=True)
     record = {
         "format": FORMAT,

@@ -22,7 +22,10 @@ def scrub(path: pathlib.Path) -> None:
 
 
 def scrub_folder(folder: pathlib.Path, but: pathlib.Path) -> None:
-    """Mask the secrets in all files below a folder that no process works in any more."""
+    """Mask the secrets in all files below a folder except `but`.
+
+    No process may still be using the folder.
+    """
     if masking.current():
         for parent, _, names in os.walk(folder):
             for path in {pathlib.Path(parent, name) for name in names} - {but}:

@@ -1,4 +1,4 @@
-"""The crash store: one folder per crash, kept by many processes, merged without coordination."""
+"""The crash store: one folder per crash, shared by many processes and mergeable in any order."""
 
 from __future__ import annotations
 
@@ -71,10 +71,10 @@ def record(
     decided: Rulings = rulings.NONE,
     tell: Callable[[str], object] = str,
 ) -> tuple[Crash, bool]:
-    """Store a sighting; returns the crash as now known, and whether it was unknown before.
+    """Store an occurrence. Return the updated crash, and whether the crash is new.
 
-    Safe beside other processes, also suspended ones. A folder that cannot be read stays, and `tell`
-    gets a line on it.
+    This is safe while other processes use the store, even suspended ones. An unreadable folder is
+    left untouched, and the callback receives a warning line about it.
     """
     latest = decided.ruled(of(sighting))
     with store_lock.if_free(home) as blocker:
@@ -92,7 +92,9 @@ def record(
 
 
 def _counted(latest: Crash, known: Crash | Problem | None) -> Crash:
-    """Return the crash of one sighting, with the earlier sightings of its run counted in."""
+    """Return the crash of one occurrence, with the earlier occurrences of its run added to the
+    count.
+    """
     ((run, ours),) = latest.runs.items()
     if not isinstance(known, Crash) or run not in known.runs:
         return latest
@@ -112,12 +114,13 @@ def add(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
 
 
 def advice(home: Home) -> str:
-    """What to do about a damaged folder whose crash has come again."""
+    """Return advice for a crash that has occurred again while its folder is damaged."""
     return f"it stays as it is; once it is mended or removed: triage import {home.set_aside}"
 
 
 def require_known(home: Home) -> None:
-    """FarmError when a newer farm has written in this home."""
+    """Raise FarmError if a newer version of the farm has written crashes to this state
+    directory."""
     for crash in _ids(home):
         _require_known(home, crash)
 
@@ -131,17 +134,19 @@ def _require_known(home: Home, crash: str) -> None:
 
 
 def absorb(home: Home, crash: Crash) -> tuple[Crash, bool]:
-    """Store a crash of another home; returns it as now known, and whether it was unknown before.
+    """Import a crash from another state directory. Return the updated crash, and whether it is new.
 
-    In any order and any number of times the result is the same.
+    The result does not depend on the order or the number of imports.
     """
     now, before = join(home, crash)
     return now, before is None
 
 
 def join(home: Home, crash: Crash) -> tuple[Crash, Crash | Problem | None]:
-    """Store a crash of another home, as `absorb` does; returns it as now known, and what was stored
-    before."""
+    """Import a crash as `absorb` does.
+
+    Return the updated crash and the record that was stored before.
+    """
     with store_lock.writing(home):
         _catch_up(home)
         known = read(home.crash(crash.id))
@@ -149,42 +154,48 @@ def join(home: Home, crash: Crash) -> tuple[Crash, Crash | Problem | None]:
 
 
 def bring_up_to_date(home: Home) -> None:
-    """Give the names of today also to crashes that were copied in by hand from an older home."""
+    """Give all crashes their current IDs, including those copied by hand from an older state
+    directory.
+    """
     with store_lock.writing(home):
         _bring_up_to_date(home, again=True)
 
 
 def change(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
-    """Change a stored crash while nobody else does; returns it as now known.
+    """Change a stored crash under the lock, and return the updated crash.
 
-    `how` adds facts; when it changes the id, what is known under the new one is merged in.
-    FarmError when the crash is not stored or cannot be read.
+    `how` returns the crash with new facts. If it changes the ID, the crash is merged with any crash
+    that already has the new ID. Raise FarmError if the crash is not stored or cannot be read.
     """
     with store_lock.writing(home):
         return _changed(home, crash, how)
 
 
 def place(home: Home, crash: str) -> pathlib.Path:
-    """Folder of a stored crash, for what commands keep beside it. Crashes that an older farm named
-    have the names of today from then on."""
+    """Return the folder of a stored crash, in which commands may keep files of their own.
+
+    Crashes from older versions are first renamed to their current IDs.
+    """
     with store_lock.writing(home):
         _catch_up(home)
-        if not home.crash(crash).exists():  # copied in by hand from an older farm's home?
+        if not home.crash(crash).exists():  # it may be a manual copy from an older version
             _bring_up_to_date(home, again=True)
     return home.crash(crash)
 
 
 def copy(home: Home, folder: pathlib.Path) -> None:
-    """Copy all crashes to a new `folder`; runs that record wait meanwhile."""
+    """Copy all crashes to a new `folder`. Runs that record a crash wait during the copy."""
     with store_lock.reading(home):
         shutil.copytree(home.crashes, folder)
 
 
 def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
-    """All crashes by id; what cannot be read comes as a `Problem` and stays where it is.
+    """Yield all crashes in order of ID. An unreadable folder is yielded as a `Problem` and left
+    untouched.
 
-    With `on`, names like `resp:parse@redis-py`, only those that failed on one of these, in any
-    version: the others are hardly looked at, which counts where a home has thousands.
+    If `on` has selections such as `resp:parse@redis-py`, yield only crashes that failed on one of
+    them, in any version. The others are not parsed, which matters for a store with thousands of
+    crashes.
     """
     found: dict[str, Crash] = {}
     problems: list[Problem] = []
@@ -196,7 +207,7 @@ def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
         if isinstance(one, Problem):
             _require_known(home, crash)
             problems.append(one)
-        elif one is not None:  # else it is not wanted, or was removed meanwhile
+        elif one is not None:  # None means filtered out, or removed meanwhile
             found[one.id] = merge(found[one.id], one) if one.id in found else one
     for later in waiting:
         if later.id in found:
@@ -206,9 +217,10 @@ def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
 
 
 def load(home: Home, prefix: str) -> Crash:
-    """The one crash whose id begins with `prefix` (`crash-12ab`, `12ab`); else FarmError.
+    """Return the crash whose ID begins with `prefix`, such as `crash-12ab` or `12ab`.
 
-    Ids that it had before, by an older fingerprint or before it was merged or split, name it too.
+    Earlier IDs of a crash also match, whether from an older fingerprint version or from before a
+    merge or split. Raise FarmError if no crash matches or the prefix is ambiguous.
     """
     digits = prefix.strip().lower().removeprefix("crash-")
     start = f"crash-{digits}"
@@ -236,7 +248,7 @@ def load(home: Home, prefix: str) -> Crash:
         raise FarmError(f"no crash {prefix!r} in {home.root}: {_nearest(digits, known)}")
     shared = set.intersection(*(set(crash.aliases) for crash in named.values()))
     if any(name.startswith(start) for name in shared) and not found:
-        # A newer fingerprint made several crashes of one. Its ID stays with the one that was there.
+        # A newer fingerprint version divided one crash into several. The oldest keeps the old ID.
         return min(named.values(), key=lambda crash: (crash.first_s, crash.id))
     ids = sorted(named)
     shown = ", ".join(ids[:8]) + (f" and {len(ids) - 8} more" if len(ids) > 8 else "")
@@ -258,13 +270,13 @@ def _ids(home: Home) -> list[str]:
     return sorted(name for name in names if re.fullmatch(r"crash-[0-9a-f]{12}", name))
 
 
-# With the lock held
+# The following functions require the lock.
 
 
 def _changed(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
     _catch_up(home)
     known = read(home.crash(crash))
-    if known is None:  # copied in by hand from an older farm's home?
+    if known is None:  # it may be a manual copy from an older version
         _bring_up_to_date(home, again=True)
         known = read(home.crash(crash))
     if not isinstance(known, Crash):
@@ -277,7 +289,7 @@ def _changed(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
 
 
 def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
-    """Add a crash to what is known of it, which was just read."""
+    """Merge a crash into the record `known`, which was just read, and store the result."""
     if isinstance(known, Problem):
         _require_known(home, known.id)
         aside = Home(home.set_aside)
@@ -292,10 +304,11 @@ def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
 
 
 def _adopted(home: Home, crash: Crash) -> Crash | None:
-    """The stored crash that an older farm gave a coarser name, under its new one; None: none is.
+    """Rename a stored crash that has an older, coarser ID of `crash`, and return it. Return None if
+    there is none.
 
-    An older farm did not say in which function a hang is: the first one that is seen again in its
-    module has that name from now on.
+    For example, older versions did not record the function of a hang. The stored hang takes the ID
+    of the first hang that is seen again in its module.
     """
     for alias in crash.aliases:
         known = read(home.crash(alias))
@@ -318,7 +331,7 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
 def _is_another(known: Crash, crash: Crash) -> bool:
     """Return whether a stored crash only shares its fingerprint of version 7 with `crash`.
 
-    That is so if it never passed through the function that names `crash` today.
+    That is the case if its stack lacks the function that identifies `crash` now.
     """
     failure, own = crash.example.failure, crash.example.own
     call = where(failure, own)
@@ -330,7 +343,10 @@ def _is_another(known: Crash, crash: Crash) -> bool:
 
 
 def _renamed(home: Home, before: str, crash: Crash) -> Crash:
-    """Move a crash to its new id, and to what is known under that; if cut short, both are there."""
+    """Move a crash to its new ID, merging it with any crash there.
+
+    If this is interrupted, both folders remain.
+    """
     old, new = home.crash(before), home.crash(crash.id)
     there = read(new)
     if isinstance(there, Problem):
@@ -344,7 +360,9 @@ def _renamed(home: Home, before: str, crash: Crash) -> Crash:
 
 
 def _bring_up_to_date(home: Home, *, again: bool = False) -> None:
-    """Give crashes that an older farm named the ids of today, once."""
+    """Rename the crashes of older versions to their current IDs, once per fingerprint version
+    unless `again` is set.
+    """
     mark = home.crashes / ".fingerprint-version"
     with contextlib.suppress(FileNotFoundError):
         if not again and mark.read_bytes() == str(VERSION).encode():
@@ -358,7 +376,7 @@ def _bring_up_to_date(home: Home, *, again: bool = False) -> None:
 
 
 def _catch_up(home: Home) -> None:
-    """Do what has to precede any change: rename older crashes, and merge pending facts."""
+    """Rename older crashes and merge pending facts, which must happen before any change."""
     _bring_up_to_date(home)
     _merge_pending(home)
 

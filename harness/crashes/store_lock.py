@@ -12,14 +12,14 @@ from fuzzfarm.targets.support.errors import FarmError
 
 NAME = ".lock"
 TIMEOUT_S = 30.0
-"""Seconds that a command waits for the lock if it cannot work without it."""
+"""The seconds that a command waits for the lock if it cannot work without it."""
 BRIEF_S = 1.5
-"""Seconds that runs and readers wait for the lock before they go on without it."""
+"""The seconds that runs and readers wait for the lock before they continue without it."""
 
 
 @contextlib.contextmanager
 def writing(home: Home) -> Iterator[None]:
-    """Hold the lock alone. Raise FarmError if it is not available within `TIMEOUT_S`."""
+    """Hold the lock exclusively. Raise FarmError if it is not available within `TIMEOUT_S`."""
     with _opened(home) as descriptor:
         if not locks.acquire(descriptor, TIMEOUT_S, what=str(home.crashes)):
             raise FarmError(
@@ -31,20 +31,23 @@ def writing(home: Home) -> Iterator[None]:
 
 @contextlib.contextmanager
 def if_free(home: Home) -> Iterator[str | None]:
-    """Hold the lock alone if it is available within `BRIEF_S`; else provide its holder's name."""
+    """Hold the lock exclusively and yield None.
+
+    If it is not free within `BRIEF_S`, yield its holder's name instead.
+    """
     with _opened(home) as descriptor:
         yield None if locks.acquire_briefly(descriptor, BRIEF_S) else locks.holder(descriptor)
 
 
 @contextlib.contextmanager
 def reading(home: Home) -> Iterator[None]:
-    """Hold the lock among other readers, if it exists and is available within `BRIEF_S`.
+    """Hold a shared lock, if the lock file exists and is available within `BRIEF_S`.
 
-    Reading without it is safe while the writer is suspended, because a crash can be read after
-    each step of a change.
+    Reading without the lock is safe while the writer is suspended, because a crash can be read
+    after each step of a change.
     """
     with contextlib.ExitStack() as stack:
-        with contextlib.suppress(OSError):  # nobody has written here yet
+        with contextlib.suppress(OSError):  # nothing has been stored yet
             descriptor = os.open(home.crashes / NAME, os.O_RDONLY)
             stack.callback(os.close, descriptor)
             locks.acquire_briefly(descriptor, BRIEF_S, shared=True)

@@ -28,18 +28,25 @@ class Command(NamedTuple):
 
 
 class Program(Protocol):
-    """One child process of an engine: how to start it, and how to understand what it does.
+    """One child process of an engine: how to start it, and how to interpret its output and its
+    exit.
 
-    The engine makes a new one for each process, so it may keep the state of a parser.
+    The engine creates a new instance for each process, so an instance may keep the state of a
+    parser.
     """
 
     @property
     def wake_signal(self) -> signal.Signals | None:
-        """The signal with which a sleeping execution reports a hang and goes on; None: none."""
+        """The signal that makes a sleeping execution report a hang and continue, or None if there
+        is none.
+        """
 
     @property
     def abort_signal(self) -> signal.Signals | None:
-        """The signal that ends a silent process with its stack; None: silence is normal."""
+        """The signal that makes an unresponsive process dump its stack and exit.
+
+        It is None if the program is normally silent for long periods.
+        """
 
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Return the command that starts the process. `spec_file` holds `spec` as JSON."""
@@ -48,10 +55,11 @@ class Program(Protocol):
         """Return the messages that one line of the fuzzer's own output stands for."""
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
-        """Return the failure of a process that ended; None if it only asks to be restarted."""
+        """Return the failure of a process that has exited, or None if it only asks to be
+        restarted."""
 
     def last_input(self, spec: Spec) -> bytes | None:
-        """Return the input that was running when the process ended; None if there was none."""
+        """Return the input that was running when the process exited, or None if there was none."""
 
     def executions(self, spec: Spec) -> int:
         """Return how many executions have begun, even if no message has reported them yet."""
@@ -71,13 +79,19 @@ class InputFormat(NamedTuple):
     """The format of an engine's stored inputs."""
 
     name: Literal["bytes", "messages", "choices"] = "bytes"
-    """Selects the minimizer's passes. Choices are displayed as the test case that they draw."""
+    """The format's name, which selects the minimizer's passes.
+
+    Choices are displayed as the test case that they draw.
+    """
     test_name: Callable[[bytes], str | None] | None = None
-    """Returns the test that an input belongs to, if inputs begin with that name and a NUL."""
+    """A function that returns the name of an input's test, for inputs that start with that name and
+    a NUL.
+    """
 
     @property
     def is_choices(self) -> bool:
-        """Whether inputs are Hypothesis test cases, and mean nothing to a person as bytes."""
+        """Whether inputs are serialized Hypothesis test cases, which are unreadable as raw
+        bytes."""
         return self.name == "choices"
 
 
@@ -89,16 +103,20 @@ class Capabilities(NamedTuple):
     runs_in_parallel: bool = True
     """Whether several workers on one check find more than one worker does."""
     is_finite: bool = False
-    """Whether it runs a fixed list of long scenarios and then ends, instead of searching."""
+    """Whether the engine runs a fixed list of long scenarios and then exits, instead of
+    searching."""
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
     memory_limit: Literal["address-space", "resident"] = "address-space"
-    """A worker limits its own address space. Where that cannot work, as with AddressSanitizer,
-    the supervisor watches its resident memory instead."""
+    """The kind of memory limit.
+
+    A worker normally limits its own address space. Where that cannot work, as with
+    AddressSanitizer, the supervisor watches its resident memory instead.
+    """
     execution_cost: int = 1
     """The number of executions of the gate's budget that one execution uses."""
     stop_s: float = 0.5
-    """Wall seconds between asking a worker to stop and killing it."""
+    """The wall-clock seconds between asking a worker to stop and killing it."""
 
 
 class Forking(NamedTuple):
@@ -107,7 +125,9 @@ class Forking(NamedTuple):
     module: str
     """The module with the engine's `DRIVE`; see `workers.lifecycle`."""
     loader: str = ""
-    """A reference to the function that loads the check; empty: it is a function of bytes."""
+    """A reference to the function that loads the check, or empty if the check is a function of
+    bytes.
+    """
     waits_for_server: bool = False
     """Whether an execution may sleep for its whole time limit without being a hang."""
 
@@ -123,16 +143,26 @@ class Engine:
     """The process that runs the file in `Spec.inputs` and exits with 0 if the input passes. With
     `forking`, it is a server instead, which forks a clean process for each request."""
     digest: Callable[[Selected], str]
-    """Returns a digest of the code under test, so that changed code counts as a new version."""
+    """A function that returns a digest of the code under test, so that changed code is a new
+    version.
+    """
     inputs: InputFormat = dataclasses.field(default_factory=InputFormat)
     capabilities: Capabilities = dataclasses.field(default_factory=Capabilities)
     forking: Forking | None = None
-    """None: each worker and each replay is a new process."""
+    """The fork settings, or None if each worker and each replay is a new process."""
     minimize: MakeProgram | None = None
-    """The process that tries batches of candidates; None: each candidate is replayed."""
+    """The process that tries batches of candidates. If it is None, each candidate is replayed."""
     measure: MakeProgram | None = None
-    """The process that measures which inputs of a corpus add coverage; None: it is not pruned."""
+    """The process that measures which corpus inputs add coverage.
+
+    If it is None, the corpus is not pruned.
+    """
     rejects: Callable[[Selected], str] | None = None
-    """Returns why it cannot fuzz a check of another engine, or "" if it can; None: it never can."""
+    """A function that returns why this engine cannot fuzz another engine's check, or "" if it can.
+
+    None means that it never can.
+    """
     not_exportable: str = "an input of another program"
-    """Describes an input that cannot become a stand-alone Python test; empty if it can."""
+    """A description of this engine's inputs if they cannot be exported as a stand-alone Python
+    test, and otherwise empty.
+    """

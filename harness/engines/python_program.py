@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 
 class PythonProgram:
-    """A module whose `main` takes a spec file. `parser` reads a fuzzer that it embeds."""
+    """A Python module whose `main` takes a specification file.
+
+    `parser` parses the output of a fuzzer that the module embeds.
+    """
 
     wake_signal = signal.SIGUSR1
     abort_signal = signal.SIGABRT
@@ -61,12 +64,12 @@ class PythonProgram:
         return last_input.read(pathlib.Path(spec.folder))
 
     def executions(self, spec: Spec) -> int:
-        """Return the count that the worker recorded before its last execution."""
+        """Return the execution count that the worker recorded before its last execution."""
         return last_input.executions(pathlib.Path(spec.folder))
 
 
 def python_program(module: str, parser: Parser | None = None) -> MakeProgram:
-    """Return a function that makes programs of this module."""
+    """Return a factory of `PythonProgram` objects that run this module."""
     return lambda setting: PythonProgram(module, setting.python, parser)
 
 
@@ -75,7 +78,8 @@ MINIMIZE = python_program("fuzzfarm.harness.workers.minimize")
 
 
 def subject_digest(selected: Selected) -> str:
-    """Return a digest of the subject's modules; empty if they came from a package index."""
+    """Return a digest of the subject's modules, or "" if they were installed from a package
+    index."""
     from fuzzfarm.harness.engines import source_digest  # it reads metadata, which is slow to import
 
     subject = selected.subject

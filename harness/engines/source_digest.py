@@ -1,5 +1,6 @@
-"""What code a subject consists of that comes from a folder: no version tells one state of it from
-the next, so its files do."""
+"""Hashes the source files of a subject in a local folder, whose version number does not change with
+its code.
+"""
 
 from __future__ import annotations
 
@@ -16,17 +17,19 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 DIGITS: Final = 12
-"""Hexadecimal digits of a digest."""
+"""The number of hexadecimal digits in a digest."""
 _CODE: Final = (".py", ".pyx", ".so", ".pyd")
 _NO_CODE: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
 
 
 @functools.cache
 def digest(package: str | None, modules: tuple[str, ...], places: tuple[str, ...]) -> str:
-    """Digest of the files of `modules`, which are looked for in `places` and where Python does.
+    """Return a digest of the files of `modules`, which are searched for in `places` and on
+    `sys.path`.
 
-    `package` is the distribution that they belong to. Empty when an index has it: then its version
-    says what it is. Without modules, all code of the folder that it was installed from counts.
+    `package` is the distribution that contains the modules. If it was installed from a package
+    index, its version identifies the code, and the digest is empty. If no module is found, the
+    digest covers all code in the folder from which the package was installed.
     """
     folder = None if package is None else _installed_from(package)
     if package is not None and folder is None:
@@ -39,12 +42,17 @@ def digest(package: str | None, modules: tuple[str, ...], places: tuple[str, ...
 
 @functools.cache
 def of_project(folder: pathlib.Path) -> str:
-    """Digest of all code below a folder, read once: many trials are compared with it."""
+    """Return a digest of all code below a folder.
+
+    It is cached, because many reproduction attempts are compared with it.
+    """
     return of_files([folder])
 
 
 def of_files(paths: Sequence[pathlib.Path]) -> str:
-    """Digest of these files, and of the code below these folders; empty when there is none."""
+    """Return a digest of these files and of the code below these folders, or "" if there are no
+    files.
+    """
     whole, count = hashlib.sha256(), 0
     for path in paths:
         for file in sorted(_files(path)):
@@ -55,8 +63,11 @@ def of_files(paths: Sequence[pathlib.Path]) -> str:
 
 
 def _installed_from(package: str) -> pathlib.Path | None:
-    """The folder that a distribution was installed from, or one that does not exist where it came
-    from another address; None: it came from an index, or is not there."""
+    """Return the folder from which a distribution was installed.
+
+    Return a nonexistent path if it came from a remote URL, and None if it came from a package index
+    or is not installed.
+    """
     try:
         told = importlib.metadata.distribution(package).read_text("direct_url.json")
         url = urllib.parse.urlsplit(str(json.loads(told)["url"])) if told else None
@@ -68,7 +79,7 @@ def _installed_from(package: str) -> pathlib.Path | None:
 
 
 def _module(name: str, roots: Sequence[pathlib.Path]) -> Iterator[pathlib.Path]:
-    """The file or folder of a module: the first that is found."""
+    """Yield the folder or the files of a module from the first root that has it."""
     for root in roots:
         path = root.joinpath(*name.split("."))
         if path.is_dir():

@@ -1,1 +1,1 @@
-"""One failing execution as data, and the name that makes two of them the same crash."""
+"""A failing execution as data, and the fingerprint that groups failures into one crash."""

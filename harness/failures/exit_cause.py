@@ -1,15 +1,21 @@
-"""How a process ended, in one word; imports next to nothing, as every run begins with a worker."""
+"""Names the cause of a process's exit.
+
+This module imports very little, because every run loads it.
+"""
 
 from __future__ import annotations
 
 import signal
 
 EXTERNAL = ("SIGKILL", "SIGTERM", "SIGINT", "SIGHUP", "exit 0")
-"""Ends of a process that somebody else may have asked for: no crash unless seen again."""
+"""The exit causes that another process or the user may have requested.
+
+They count as a crash only if they happen again.
+"""
 
 
 def cause_of(code: int) -> str:
-    """`SIGSEGV` or `exit 3`, for an exit code as `subprocess.Popen` gives it."""
+    """Return a name such as `SIGSEGV` or `exit 3` for a return code of `subprocess.Popen`."""
     if code >= 0:
         return f"exit {code}"
     try:

@@ -1,7 +1,8 @@
-"""One failing execution as plain data: what kind, which exception, which frames, which input.
+"""One failing execution as plain data: its kind, its exception and its stack frames.
 
-Built in a child from a live exception (`from_exception`) or by the supervisor from what a dead
-child left behind (`from_death`). Standard library only: children of pinned environments use it.
+A child builds a failure from a live exception (`from_exception`), and the supervisor builds one
+from the output of a dead child (`from_death`). This module needs no third-party package, because
+children in pinned environments import it.
 """
 
 from __future__ import annotations
@@ -22,54 +23,69 @@ from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_FRAMES = 200
-"""Frames kept per exception: the outermost and innermost halves of a deeper stack."""
+"""The maximum frames stored per exception.
+
+A deeper stack keeps its outermost and innermost frames.
+"""
 MAX_TEXT = 64 * 1024
-"""Characters of traceback text kept."""
+"""The maximum number of characters of traceback text that are stored."""
 MAX_MESSAGE = 2000
-"""Characters kept of one message."""
+"""The maximum number of characters of a message that are stored."""
 MAX_TOLD = 60
-"""Innermost calls of one exception that its text shows."""
+"""The number of innermost frames of an exception that its traceback text shows."""
 MAX_CHAIN = 8
-"""Causes and contexts kept of one exception: the nearest and furthest halves of a longer chain."""
+"""The maximum causes and contexts stored per exception. A longer chain keeps both of its ends."""
 MAX_MEMBERS = 8
-"""Members kept of one exception group, the first ones."""
+"""The maximum number of members stored per exception group, counted from the first."""
 MAX_DEPTH = 4
-"""Groups in groups whose members are kept."""
+"""The maximum nesting depth of exception groups whose members are stored."""
 NATIVE = "native "
-"""What the module of a frame of a native stack begins with; the rest is its library or file."""
+"""The prefix of the module of a native stack frame.
+
+The rest is the frame's library or source file.
+"""
 MAX_KNOWING = 12
-"""Outermost calls of one exception that are asked whether they know it: checks are among them."""
+"""The number of outermost frames for which `Frame.knows` is computed.
+
+The check's frames are among them.
+"""
 MAX_STATEMENTS = 40
-"""Innermost calls of one exception whose statements are kept."""
+"""The number of innermost frames of an exception whose statements are stored."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Frame:
-    """One call: `module` as imported, `function` as qualified in it, `line` counted from 1."""
+    """One stack frame: the module as imported, the qualified function name, and the line from 1."""
 
     module: str
     function: str
     line: int
     file: str = ""
     statement: str = ""
-    """The source that failed in this call (see `statement.failing`); empty where it is unknown."""
+    """The part of the source that failed in this frame (see `statement.failing`), or empty if
+    unknown.
+    """
     source: str = ""
-    """The line that it stands in."""
+    """The whole source line that contains `statement`."""
     knows: bool = False
-    """Whether the function handles such an error elsewhere (see `documented`)."""
+    """Whether the function catches this error from the same call elsewhere (see
+    `handled_errors`)."""
     project: bool = False
     """Whether the call is in the project that a Hypothesis suite tests (see `ownership`)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Failure:
-    """What went wrong in one execution.
+    """The description of one failing execution.
 
-    `kind` is `exception`, `oracle`, `hang`, `memory`, `leak` or `death`. `type` is the exception's
-    module-qualified class, or the signal or exit of a death. `about` is what an oracle compared.
-    `frames` run from the outermost call to the innermost. `chain` holds causes and contexts,
-    nearest first; `via` says how a link of it hangs on the one before: `cause` or `context`.
-    `members` are those of an exception group, each with its own chain. `text` is for people.
+    - `kind`: `exception`, `oracle`, `hang`, `memory`, `leak` or `death` (a process crash).
+    - `type`: the exception's module-qualified class, or the signal or exit code of a process crash.
+    - `about`: the key of a violated oracle, or the resource of a leak.
+    - `frames`: the stack, from the outermost call to the innermost.
+    - `chain`: the causes and contexts, nearest first.
+    - `via`: how a link of a chain is attached to the previous one, `cause` or `context`.
+    - `members`: the members of an exception group, each with its own chain.
+    - `text`: the traceback or report for display.
     """
 
     kind: str
@@ -86,7 +102,7 @@ class Failure:
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
-    """Plain dictionary for JSON."""
+    """Convert a failure to a plain dictionary for JSON."""
     record = plain(failure)
     record["frames"] = tuple(map(plain, failure.frames))
     record["chain"] = tuple(map(to_record, failure.chain))
@@ -97,13 +113,19 @@ def to_record(failure: Failure) -> dict[str, Any]:
 
 
 def plain(fact: Any) -> dict[str, Any]:
-    """Fields by name, of a slotted dataclass. `dataclasses.asdict` copies each value as well, which
-    took most of the time of writing a crash."""
+    """Return the fields of a slotted dataclass by name.
+
+    `dataclasses.asdict` also copies each value, which would take most of the time of writing a
+    crash.
+    """
     return {name: getattr(fact, name) for name in fact.__slots__}
 
 
 def from_record(record: dict[str, Any]) -> Failure:
-    """The inverse of `to_record`; KeyError or TypeError when the record is not a failure."""
+    """Convert the result of `to_record` back.
+
+    Raise KeyError or TypeError if the record is not a failure.
+    """
     return Failure(
         kind=str(record["kind"]),
         type=str(record["type"]),
@@ -132,22 +154,27 @@ def _frame(record: dict[str, Any]) -> Frame:
 
 
 ENDLESS_IN = ", in "
-"""Stands before the function that a hang is in, in the hang's message."""
+"""The separator in a hang's message that precedes the name of the hanging function."""
 
 
 class Hang(BaseException):
-    """Raised in the main thread by the watch when one execution used up its CPU seconds."""
+    """The exception that the watchdog raises in the main thread when an execution exceeds its time
+    limit.
+    """
 
 
 def qualified(cls: type) -> str:
-    """`module.QualName` of a class; without the module for builtins, and for the farm's own hangs
-    and violations, wherever these classes are."""
+    """Return the `module.QualName` of a class.
+
+    The module is omitted for built-in classes, `Hang` and `Violation`, so moving those two does not
+    change the name.
+    """
     plain = cls.__module__ == "builtins" or cls in (Hang, Violation)
     return cls.__qualname__ if plain else f"{cls.__module__}.{cls.__qualname__}"
 
 
 def from_exception(error: BaseException) -> Failure:
-    """The failure that a live exception stands for, with its chain and the members of groups."""
+    """Return the failure for a live exception, including its chain and the members of groups."""
     return dataclasses.replace(_describe(error, set(), 0), text=_text(error))
 
 
@@ -159,7 +186,7 @@ def _describe(error: BaseException, seen: set[int], depth: int) -> Failure:
         seen.add(id(link))
         links.append((link, via))
         link, via = _behind(link)
-    if len(links) > MAX_CHAIN:  # the last one is where it all began
+    if len(links) > MAX_CHAIN:  # keep the last link, which is the root cause
         links = links[: MAX_CHAIN // 2] + links[-(MAX_CHAIN // 2) :]
     chain = tuple(_link(link, via, seen, depth) for link, via in links)
     return dataclasses.replace(_link(error, "", seen, depth), chain=chain)
@@ -202,19 +229,18 @@ def _about(error: BaseException) -> str:
 def _message(error: BaseException) -> str:
     try:
         return str(error)[:MAX_MESSAGE]
-    except (
-        Exception
-    ) as broken:  # the subject's own __str__ may fail; that is no reason to lose a crash
+    except Exception as broken:  # the subject's `__str__` may raise, which must not lose the crash
         return f"<message unavailable: {type(broken).__name__}>"
 
 
 def _text(error: BaseException) -> str:
-    # `limit` alone looks up the columns of all calls first: a second for a deep recursion.
+    # With `limit` alone, Python computes the columns of all frames, which takes a second for a deep
+    # recursion.
     first = next(iter(_entries(error)[-MAX_TOLD:]), None)
     try:
         lines = traceback.format_exception(type(error), error, first, limit=-MAX_TOLD)
         return "".join(lines)[-MAX_TEXT:]
-    except Exception as broken:  # same: a hostile __str__ or __repr__ must not hide the crash
+    except Exception as broken:  # a broken `__str__` or `__repr__` must not hide the crash
         return f"{qualified(type(error))} <traceback unavailable: {type(broken).__name__}>\n"
 
 
@@ -252,15 +278,16 @@ def _frames(error: BaseException) -> tuple[Frame, ...]:
 
 
 def _statement(entry: TracebackType) -> tuple[str, str]:
-    """What a traceback would underline, of its first line only (no Python shows less); the line."""
+    """Return the part of the line that a traceback would underline, and the whole line.
+
+    Only the first line of a statement is used, because every Python version shows at least that.
+    """
     code, index = entry.tb_frame.f_code, entry.tb_lasti // 2
     positions = next(itertools.islice(code.co_positions(), index, None), (None,) * 4)
     line, end_line, begin, end = positions
     try:
         source = linecache.getline(code.co_filename, entry.tb_lineno, entry.tb_frame.f_globals)
-    except (
-        Exception
-    ):  # the subject's own __loader__ may fail; the statement is not worth losing a crash
+    except Exception:  # the subject's `__loader__` may raise, which must not lose the crash
         return "", ""
     whole = failing(source)
     if begin is None or end is None or line != entry.tb_lineno:
@@ -272,7 +299,7 @@ def _statement(entry: TracebackType) -> tuple[str, str]:
 
 
 def is_remote(type_: str) -> bool:
-    """Whether this cause only carries the text of its effect's traceback, from another process."""
+    """Return whether this exception type only carries the traceback text from another process."""
     return type_.endswith(".RemoteTraceback") or type_.endswith("._RemoteTraceback")
 
 
@@ -304,7 +331,10 @@ def _columns(marks: str | None) -> tuple[int | None, int | None]:
 
 
 def quick_key(error: BaseException) -> tuple[object, ...]:
-    """A cheap key that is equal for executions that failed on the same path; never stored."""
+    """Return a cheap key that is equal for errors raised on the same code path.
+
+    It is never stored.
+    """
     codes: list[CodeType | int] = []
     entry = error.__traceback__
     while entry is not None:
@@ -320,13 +350,14 @@ _FAULT_FRAME = re.compile(r'^\s+File "(?P<file>[^"]*)", line (?P<line>\d+|\?\?\?
 
 
 def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) -> Failure:
-    """The failure of a process that died: `cause` is `SIGSEGV` or `exit 3`.
+    """Return the failure of a process that died. `cause` is a name such as `SIGSEGV` or `exit 3`.
 
-    The frames come from faulthandler, which names files and bare functions, innermost first;
-    modules are guessed from paths, below `roots` (what the child had on `sys.path`) exactly.
-    Without any, they are those of a native stack (see `native_stack`).
+    The frames come from faulthandler, which prints files and unqualified functions, innermost
+    first. Module names are guessed from the paths, and are exact for files below `roots`, the
+    child's `sys.path` entries. If there are no Python frames, the native stack is used (see
+    `native_stack`).
     """
-    stacks: list[tuple[bool, list[Frame]]] = []  # of the thread that died?, its frames
+    stacks: list[tuple[bool, list[Frame]]] = []  # (is the crashed thread, its frames)
     for line in faulthandler_text.splitlines():
         if line.endswith("(most recent call first):"):
             stacks.append((line.startswith(("Current thread", "Stack")), []))
@@ -337,7 +368,7 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
         number = int(found["line"]) if found["line"].isdigit() else 0
         module = module_of(found["file"], roots)
         stacks[-1][1].append(Frame(module, found["name"], number, found["file"]))
-    # When a native thread dies, all that Python tells of are others, which have done nothing.
+    # If a native thread crashes, faulthandler lists only other threads, which are not to blame.
     filled = [frames for died, frames in stacks if frames and (died or not cause)]
     frames = filled[0][::-1] if filled else _native_frames(faulthandler_text)
     death = Failure("death", cause, frames=tuple(frames), text=faulthandler_text[-MAX_TEXT:])
@@ -358,7 +389,9 @@ def with_project(failure: Failure) -> Failure:
 
 
 def as_hang(death: Failure) -> Failure:
-    """The hang that a process was ended for from outside: it is in the innermost call."""
+    """Convert the death of a process that was killed for hanging into a hang in its innermost
+    frame.
+    """
     inner = death.frames[-1] if death.frames else None
     message = f"no end{ENDLESS_IN}{inner.module}.{inner.function}" if inner else ""
     return dataclasses.replace(death, kind="hang", type="Hang", message=message)
@@ -373,8 +406,11 @@ _LIBRARY = re.compile(r"python3\.\d+t?")
 
 
 def module_of(file: str, roots: Sequence[str] = ()) -> str:
-    """Dotted module guessed from a path: its part below the longest of `roots` that holds it, else
-    below `site-packages` or a library, else from `fuzzfarm` on."""
+    """Guess a dotted module name from a path.
+
+    The name is the part of the path below the longest matching entry of `roots`. Failing that, it
+    is the part below `site-packages` or the standard library, or the part from `fuzzfarm` on.
+    """
     root = max((root for root in roots if file.startswith(f"{root}/")), key=len, default=None)
     if root is not None:
         below = file[len(root) + 1 :].removesuffix(".py").split("/")

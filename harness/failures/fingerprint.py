@@ -1,11 +1,12 @@
-"""What makes two sightings the same crash: a failure folded to one line, and that line to an id.
+"""Reduces a failure to a one-line fingerprint, and the fingerprint to a crash ID.
 
-A fingerprint says where a failure began, not what happened on the way: the error at the root of
-the chain, the module of the subject that it came from, and what that module was doing. How it was
-called, what was made of the error, line numbers, local names and values do not matter, and the
-name of the function only where the failing statement says too little or calls a library. It is the
-same on every machine and on CPython 3.11 to 3.14, live and read from text. See docs/crash-ids.md.
-Pure; standard library only.
+A fingerprint describes where a failure began: the error at the root of the chain, the subject's
+module that raised it, and the statement that failed. The callers, any re-raising, line numbers,
+local names and values do not count. The function's name counts only if the failing statement is too
+generic or calls a library. A fingerprint is the same on every machine and on CPython 3.11 to 3.14,
+whether it comes from a live exception or from a log. See docs/crash-ids.md.
+
+The functions have no side effects and need no third-party package.
 """
 
 from __future__ import annotations
@@ -42,26 +43,33 @@ from fuzzfarm.harness.failures.statement import (
 from fuzzfarm.targets.support.moved import original_name
 
 VERSION = 8
-"""Changes whenever the same failure would get another fingerprint than before."""
-FORM = "v2"
-"""What a fingerprint begins with: its parts are the same since the second version.
+"""The version of the fingerprint rules.
 
-The fifth one leaves out in which of the farm's own modules a class is; the sixth names the function
-that a hang is in, whoever calls an assertion helper, and the check whose subject cannot read what
-it wrote. The seventh has the last name of a class, the file that does not compile, and of a
-condition only the operand that failed. The eighth names the function that called a failing library,
-and the one that raised an exception group whose members have no traceback.
+It increases whenever some failure would get a different fingerprint.
+"""
+FORM = "v2"
+"""The prefix of every fingerprint. The layout of the parts has been the same since version 2.
+
+Older crash IDs stay valid as aliases, so the differences between the later versions matter:
+
+- Version 5 omits the module of the farm's own classes.
+- Version 6 names the function that hangs, the caller of an assertion helper, and the check whose
+  subject cannot read its own output.
+- Version 7 uses the unqualified class name, the file that does not compile, and only the failing
+  operand of a condition.
+- Version 8 names the function that called a failing library, and the function that raised an
+  exception group whose members have no traceback.
 """
 TITLE_MESSAGE = 80
-"""Characters of a message that go into a title."""
+"""The maximum number of characters of a message in a title."""
 MAX_WORDS = 5
-"""First words of a raised message that name a crash."""
+"""The number of leading words of a raised message that go into a fingerprint."""
 
 _VALUES = ("\n  expected:", "\n  actual:")
 _RENAMED = {"re.PatternError": "re.error"}  # 3.13 renamed the class
 _FORMER = {"Hang": "harness.failure.Hang", "Violation": "targets.oracles.Violation"}
 _DEEP_STACK = 80
-"""Frames of a stack that may have ended a process by its depth (faulthandler shows 100)."""
+"""The number of frames from which a crash is attributed to stack depth (faulthandler shows 100)."""
 _VALUE = r"['\"`(\[{<]|(?<![\w.])-?\d|\\|(?<!\w)[A-Za-z]?:?/\w|\x1b"
 _EDGES = " :,;-.="
 _UNKNOWN_NAME = re.compile(r"name '(\w+)' is not defined")
@@ -73,9 +81,9 @@ _TEMPLATE = re.compile(rf"(?:(?!{_VALUE}).)*")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Parts:
-    """What a fingerprint is made of, each readable by itself; empty where it does not count.
+    """The readable parts of a fingerprint. A part that does not apply is empty.
 
-    `place` is a module or `module.function`, `detail` what failed there.
+    `place` is a module or `module.function`, and `detail` describes what failed there.
     """
 
     kind: str
@@ -85,10 +93,10 @@ class Parts:
 
 
 def fingerprint(failure: Failure, own: tuple[str, ...]) -> str:
-    """Name of a failure in one readable line, equal for sightings of the same crash.
+    """Return a readable line that is equal for all occurrences of the same crash.
 
-    `own` are the prefixes of the subject's own modules; empty where they are not known. The parts,
-    split by `|`: version, kind, type, place, detail.
+    `own` lists the prefixes of the subject's modules, and is empty if they are unknown. The parts
+    are separated by `|`: version, kind, type, location and detail.
 
     >>> read = Frame("redis._parsers.resp2", "_RESP2Parser._read_response", 63, "", "int(response)")
     >>> fingerprint(Failure("exception", "ValueError", "…", frames=(read,)), ("redis._parsers",))
@@ -103,8 +111,9 @@ def _line(found: Parts) -> str:
 
 
 def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
-    """Lines that older versions gave this failure, the newest first, where they are others; see
-    `FORM`."""
+    """Return the different fingerprints that older versions gave this failure, newest first (see
+    `FORM`).
+    """
     whole = resolved(failure)
     fifth = parts(failure, own, 5)
     lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
@@ -117,22 +126,30 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def coarser(failure: Failure, own: tuple[str, ...]) -> str:
-    """Return the line of version 7 if that differs. Other crashes may have had the same line."""
+    """Return the fingerprint of version 7 if it differs from the current one, and otherwise "".
+
+    Other crashes may have shared that fingerprint.
+    """
     line = _line(parts(failure, own, 7))
     return "" if line == fingerprint(failure, own) else line
 
 
 def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Parts:
-    """Parts of the failure's fingerprint, by the rules of a version from the fifth on."""
+    """Return the parts of a failure's fingerprint under the rules of `version`, which is at least
+    5.
+    """
     found, test = _parts(failure, own, version)
     last = found.type.rpartition(".")[2]
-    if version > 6 and last.lower() != "error":  # rich, IPython and Django print no more of it
+    if version > 6 and last.lower() != "error":  # rich, IPython and Django omit the module
         found = dataclasses.replace(found, type=last)
     return dataclasses.replace(found, place=test) if test else found
 
 
 def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts, str]:
-    """The parts, and the test whose own statement failed: many tests have the same assertions."""
+    """Return the parts, and the name of the test if the test's own statement failed.
+
+    The name is needed because many tests have the same assertions.
+    """
     failure, fifth = resolved(failure), version == 5
     sieve = Sieve(failure, own, asserters=not fifth, libraries=version > 7)
     link = origin(failure, sieve)
@@ -170,8 +187,11 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
 
 
 def _uncompiled(link: Failure) -> str:
-    """The module whose file does not compile; empty for other failures, and for a text that the
-    subject compiles: that may be an input."""
+    """Return the name of the module whose file does not compile, or "" for any other failure.
+
+    A SyntaxError in a string that the subject compiles does not count, because the string may be an
+    input.
+    """
     found = _NOT_COMPILED.search(link.message) if link.type in SYNTAX else None
     calls = [it for it in link.frames if "importlib" not in it.file]
     loaders = any("_pytest/assertion" in it.file or "runpy" in it.file for it in calls[-3:])
@@ -184,13 +204,14 @@ def _uncompiled(link: Failure) -> str:
 def _of_statement(
     found: Parts, link: Failure, names: Sequence[Frame], sieve: Sieve, version: int
 ) -> Parts:
-    """What failed names a crash better than where: functions are renamed, split and joined.
+    """Fill in the location and detail of a fingerprint from the failing statement.
 
-    A function counts where the statement is not known, or such as many functions have it.
+    The statement identifies a crash better than the function does, because functions get renamed,
+    split and merged. The function counts only if the statement is unknown or generic.
     """
     function = place(names[-1])
     module = function.partition(".")[0]
-    # The innermost one of ours, also if it is a comprehension: there the statement is.
+    # The statement is in the subject's innermost frame, even if that frame is a comprehension.
     ours = [step for step in sieve.steps(link.frames) if sieve.ours(step.frame)]
     inner = next(step.frame for step in reversed(ours) if step.dropped not in (RAISER, ASSERTER))
     statement = inner.statement
@@ -206,12 +227,13 @@ def _of_statement(
     if unknown:
         return dataclasses.replace(found, place=module, detail=unknown[1])
     if version > 6 and (refused := _NOT_SET.match(link.message)):
-        # Few statements of a module fail so, and these are soon moved into a helper.
+        # Few statements in a module fail this way, and they are often moved into a helper.
         return dataclasses.replace(found, place=module, detail=refused[0])
     statement = first_choice(statement) if version > 6 else statement
     what = shape(statement)
     if what.is_telling:
-        # Which of several look-ups in a row has failed, only marks tell.
+        # Only a traceback's carets show which of several chained subscripts failed, so collapse
+        # them.
         text = re.sub(r"(\[_\])+$", "[_]", what.text) if version > 6 and what.names else what.text
         return dataclasses.replace(found, place=module, detail=text)
     around = surroundings(operand(inner.source, statement) if version > 6 else inner.source)
@@ -220,7 +242,7 @@ def _of_statement(
 
 
 def before_values(message: str) -> str:
-    """The beginning of a message's first line, up to the first value in it: what it always says.
+    """Return the constant part of a message: its first line up to the first value.
 
     >>> before_values("Expected a name, got 'x' at 3"), before_values("not at 3")
     ('Expected a name, got ', 'not at ')
@@ -230,19 +252,25 @@ def before_values(message: str) -> str:
 
 
 def template(message: str) -> str:
-    """What a message always says, without case, spacing and the punctuation around it."""
+    """Return the constant part of a message in lower case, with normalized spaces and no outer
+    punctuation.
+    """
     return " ".join(before_values(message).split()).strip(_EDGES).lower()
 
 
 def _stated(about: str) -> str:
-    """The first line of what an oracle says it is about, whole: digits and quotes are meant."""
+    """Return the normalized first line of an oracle's key.
+
+    Digits and quotes are kept, because they are intended.
+    """
     return " ".join(about.partition("\n")[0].split()).strip(_EDGES).lower()
 
 
 def _told(message: str, statement: str) -> str:
-    """The first words of a raised message that are the program's own.
+    """Return the first words of a raised message that come from the program and not from the input.
 
-    They stand in the statement, if all of it does; else what a message begins with may be an input.
+    A string literal in the statement is preferred. Otherwise the start of the message is used,
+    unless it is a single word, which may be an input.
     """
     words = template(literal(statement)).split()
     if not words:
@@ -252,21 +280,25 @@ def _told(message: str, statement: str) -> str:
 
 
 def _reader(failure: Failure, sieve: Sieve) -> Frame | None:
-    """The call of a check that met an error which it documents, where it expects none; None: none.
+    """Return the frame of a check that catches this error elsewhere but not here, or None.
 
-    It had the subject read what the subject wrote: whatever is wrong there, the writer is.
+    Such a check has made the subject parse its own output. Whatever the parser rejects, the bug is
+    in the code that wrote the output.
     """
     checks = itertools.takewhile(lambda frame: not sieve.ours(frame), failure.frames)
     return next((frame for frame in checks if frame.knows), None)
 
 
 def _endless(link: Failure, sieve: Sieve) -> Frame | None:
-    """The call that a hang is in, as the watch saw it. None: nobody looked, or it is a recursion,
-    whose functions inputs mix as they like."""
+    """Return the frame of the hanging function, as the watchdog identified it.
+
+    Return None if no function was identified, or if it is recursive, because the functions of a
+    recursion vary with the input.
+    """
     _, said, function = link.message.rpartition(ENDLESS_IN)
     in_loop = function.startswith(("selectors.", "asyncio."))
     if in_loop and any(map(is_event_loop, link.frames)):
-        return next(reversed(sieve.names(link.frames)), None)  # the coroutine that does not end
+        return next(reversed(sieve.names(link.frames)), None)  # the coroutine that never finishes
     name = function.rpartition(".")[2]
     inner = [at for at, frame in enumerate(link.frames) if said and bare(frame) == name]
     names = sieve.names(link.frames[: inner[-1] + 1]) if inner else []
@@ -275,9 +307,10 @@ def _endless(link: Failure, sieve: Sieve) -> Frame | None:
 
 
 def _busiest(names: Sequence[Frame]) -> str:
-    """The module that most of the stack is in, the inner of two.
+    """Return the module with the most frames on the stack.
 
-    What is just done when time or memory has run out is luck.
+    The exact frame in which time or memory runs out is arbitrary. A tie goes to the innermost
+    module, or to the outermost if every module has only one frame.
     """
     modules = [place(frame).partition(".")[0] for frame in names]
     counts = collections.Counter(modules)
@@ -287,16 +320,17 @@ def _busiest(names: Sequence[Frame]) -> str:
 
 
 def _at_a_limit(link: Failure) -> bool:
-    """Whether the depth of the stack is the failure, so that its innermost frames are luck."""
+    """Return whether the failure is a stack overflow, whose innermost frames are arbitrary."""
     if link.type == "RecursionError":
         return True
     return link.kind in ("memory", "death") and len(link.frames) >= _DEEP_STACK
 
 
 def _entry(names: Sequence[Frame]) -> str:
-    """The module of the first function on the way in that is called again and again.
+    """Return the module of the outermost function that recurs on the stack.
 
-    Inputs mix the functions of a recursion as they like: they are one missing limit.
+    The mix of functions in a recursion varies with the input, but the bug is one missing depth
+    limit.
     """
     counts = collections.Counter(map(place, names))
     often = max(counts.values(), default=0)
@@ -305,24 +339,29 @@ def _entry(names: Sequence[Frame]) -> str:
 
 
 def crash_id(target: str, package: str, fingerprint: str) -> str:
-    """`crash-` and twelve hex digits: the same on every machine for the same three texts."""
-    text = json.dumps([target, package, fingerprint])  # unambiguous, whatever is in the parts
+    """Return `crash-` and twelve hex digits, which depend only on the three arguments."""
+    # JSON is unambiguous, whatever the parts contain.
+    text = json.dumps([target, package, fingerprint])
     return f"crash-{hashlib.sha256(text.encode()).hexdigest()[:12]}"
 
 
 def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
-    """The call of the subject's that a person should look at; None: none is known."""
+    """Return the subject's frame that a user should look at first, or None if there is none."""
     sieve = Sieve(failure, own)
     failure = _shown(failure, sieve)
     names = sieve.names(failure.frames)
     if failure.kind == "hang":
-        return _endless(failure, sieve) or next(iter(names), None)  # the way into a hang stays
+        # The outer frames of a hang are stable.
+        return _endless(failure, sieve) or next(iter(names), None)
     return names[-1] if names else None
 
 
 def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
-    """The call that is shown as the place of a bug; None also where the subject is a program of its
-    own, and the farm's code only noticed."""
+    """Return the frame to show as the location of a bug, or None.
+
+    Unlike `where`, this returns None if the subject is a separate program and the farm's code only
+    detected the violation.
+    """
     call = where(failure, own)
     if call and failure.kind == "oracle" and not own and call.module.startswith(OURS):
         return None
@@ -330,7 +369,8 @@ def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
 
 
 def _shown(failure: Failure, sieve: Sieve) -> Failure:
-    """Return the error to show: the failure itself, or for a group the cause that names it."""
+    """Return the error to display: the failure itself, or the member of a group that identifies
+    it."""
     if not failure.members:
         return failure
     first = origin(failure, sieve)
@@ -341,7 +381,7 @@ def _shown(failure: Failure, sieve: Sieve) -> Failure:
 
 
 def title(failure: Failure, own: tuple[str, ...]) -> str:
-    """Title of one line, as a person would write it: what, where, the message's first characters.
+    """Return a one-line title with the kind of failure, its location and the start of its message.
 
     >>> title(Failure("death", "SIGSEGV", frames=(Frame("native", "load", 3),)), ("native",))
     'SIGSEGV in native.load'
@@ -386,7 +426,7 @@ def _type(name: str) -> str:
 
 
 def _plain(text: str, also: str = "|") -> str:
-    """The text on one line: what is not printable, and `also`, is escaped."""
+    """Return the text on one line, with unprintable characters and those in `also` escaped."""
     return "".join(
         letter if letter.isprintable() and letter not in also else _escaped(letter)
         for letter in text

@@ -1,8 +1,10 @@
-"""Which calls of a failure may name it, and why the others do not.
+"""Selects the stack frames that may identify a failure, and gives a reason for dropping each other
+one.
 
-The subject's own modules where they are known; in a text, where they are not, the code that is
-neither standard library nor machinery nor the script or test that drives it. In a Hypothesis suite,
-an installed library names a failure only if no call of the project took part. Pure.
+If the subject's modules are known, their frames are selected. In a log, where they are unknown, the
+selected code is whatever is not the standard library, a framework, or the script or test that
+drives it. In a Hypothesis suite, an installed library identifies a failure only if no frame of the
+project took part.
 """
 
 from __future__ import annotations
@@ -32,9 +34,9 @@ INSTALLED = "installed library"
 DRIVER = "drives the subject"
 
 MAX_HELPERS = 3
-"""Assertion helpers that call each other."""
+"""The maximum number of nested assertion helpers that are recognized."""
 OURS = "fuzzfarm."
-"""Begins the module of each frame that is the farm's own."""
+"""The prefix of the farm's own modules."""
 _CHECKS = f"{OURS}targets."
 _EVENT_LOOP = f"{_CHECKS}event_loop"
 """The original name of the module that runs asynchronous checks."""
@@ -44,19 +46,19 @@ _RUNNERS = frozenset(
     ("atheris", "hypothesis", "pytest", "_pytest", "pluggy", "pytest_timeout", "xdist", "nose")
 )
 _MADE_BY_HYPOTHESIS = "hypothesis_temporary_module_"
-"""Modules of the functions through which it calls a test."""
+"""The prefix of the modules of the functions through which Hypothesis calls a test."""
 _OTHERS_CODE = """
     anyio backoff celery click curio decorator fire gevent greenlet gunicorn joblib retry retrying
     tenacity trio typer uvicorn wrapt
 """
 _CARRIERS = frozenset(_OTHERS_CODE.split())
-"""Run what they are given, so that they name a crash only where nothing else does."""
+"""Packages that only run other code. They identify a crash only if no other frame does."""
 _MADE = re.compile(r"<(?!frozen ).*>$")
 _WRAPPER = re.compile(
     r"_*(\w+_)?(wrapper|wrapped|decorated|decorator)(_\w+)?|_*(inner|wrap)(_?f(n|unc|unction)?)?_*"
 )
 _STATES = re.compile(r"_*(assert|ensure|require|must|demand|invariant)(_(that|true|ok|holds?))?")
-"""Names of functions that are given what must hold."""
+"""A pattern for the names of assertion helpers, which take a condition that must hold."""
 _RAISER = re.compile(
     r"_*((\w+_)?(error|err|fail|failure|raise|abort|die|throw|panic|bail|complain)|"
     r"(raise|fail|throw|abort|error)_\w+)_*"
@@ -65,14 +67,18 @@ _RAISER = re.compile(
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Step:
-    """One call of a stack, and why it does not name the failure; empty where it may."""
+    """One stack frame.
+
+    `dropped` is the reason that it cannot identify the failure, or empty if it can.
+    """
 
     frame: Frame
     dropped: str = ""
 
 
 class Sieve:
-    """Tells for all links of one failure which of their calls may name it."""
+    """A filter that decides which frames may identify a failure, across its whole exception
+    chain."""
 
     def __init__(
         self,
@@ -82,7 +88,10 @@ class Sieve:
         asserters: bool = True,
         libraries: bool = True,
     ) -> None:
-        """Sort the calls of a failure. Older fingerprints switch off the rules that they lacked."""
+        """Classify the frames of a failure.
+
+        Older fingerprint versions switch off the rules that they lacked.
+        """
         self._own = own
         self._asserters = asserters
         self._libraries = libraries
@@ -100,7 +109,7 @@ class Sieve:
 
     @property
     def is_strict(self) -> bool:
-        """Whether what names the failure is the subject's, or may well be."""
+        """Whether the selected frames are known or likely to belong to the subject."""
         return self._tier <= 1 and any(not self._foreign(f, self._tier) for f in self._frames)
 
     @property
@@ -109,7 +118,10 @@ class Sieve:
         return self._libraries and (self._has_project or self._tier == 0)
 
     def steps(self, frames: Sequence[Frame]) -> list[Step]:
-        """Every call, outermost first; all that pass a call on are kept if nothing else is."""
+        """Return every frame with its reason for being dropped, outermost first.
+
+        Wrappers and helpers are kept if no other frame would remain.
+        """
         told = [(frame, self._foreign(frame, self._tier)) for frame in frames]
         steps = [Step(frame, why or _passes_on(frame)) for frame, why in told]
         steps = _without_raisers(steps, self._asserters)
@@ -118,12 +130,13 @@ class Sieve:
         return [Step(frame, why) for frame, why in told]
 
     def names(self, frames: Sequence[Frame], *, also_raisers: bool = False) -> list[Frame]:
-        """The calls that may name the failure, outermost first."""
+        """Return the frames that may identify the failure, outermost first."""
         kept = ("", RAISER, ASSERTER) if also_raisers else ("",)
         return [step.frame for step in self.steps(frames) if step.dropped in kept]
 
     def foreign_end(self, frames: Sequence[Frame]) -> bool:
-        """Whether the subject called other code that failed, as tests do that of unittest."""
+        """Return whether the innermost frame is outside the subject, as when a test calls
+        unittest."""
         return bool(frames) and not self.ours(frames[-1])
 
     def calls_library(self, frames: Sequence[Frame]) -> bool:
@@ -142,11 +155,14 @@ class Sieve:
         return _is_installed(frame) and frame.module.partition(".")[0] not in packages
 
     def ours(self, frame: Frame) -> bool:
-        """Whether the call is in the code that may name the failure."""
+        """Return whether a frame is in the code that may identify the failure."""
         return not self._foreign(frame, self._tier)
 
     def _foreign(self, frame: Frame, tier: int) -> str:
-        """Why this is not the subject's code; each tier is less strict than the one before."""
+        """Return why a frame is not the subject's code, or "" if it is.
+
+        Each tier is less strict than the previous one.
+        """
         if _is_below(frame.module, self._own):
             return ""
         if tier == 0:
@@ -157,7 +173,7 @@ class Sieve:
         )
         if frame.module.startswith(OURS) and not is_check:
             return "the farm"
-        # A child is started as `__main__`; in a text, it may be the program that failed.
+        # The farm's children run as `__main__`, but in a log that may be the failing program.
         if root in ("__main__", "?") and (tier < 4 or not frame.file or _CHILD.search(frame.file)):
             return "the farm"
         if root in _RUNNERS or root.startswith(_MADE_BY_HYPOTHESIS):
@@ -177,7 +193,7 @@ class Sieve:
         return ""
 
     def _driving(self, frames: Sequence[Frame]) -> Iterator[str]:
-        """The file of the script or test that the stack begins with."""
+        """Yield the file of the script or test in which the stack begins, if there is one."""
         first = next((frame for frame in frames if not self._foreign(frame, 3)), None)
         if first is None or not first.file or INSTALLED_FILE.search(first.file):
             return
@@ -186,7 +202,9 @@ class Sieve:
 
 
 def knows_subject(failure: Failure) -> bool:
-    """Whether there is code in it that may be the subject's, and not only what drives it."""
+    """Return whether a failure has frames that may be the subject's, and not only those of its
+    driver.
+    """
     return Sieve(failure, ()).is_strict
 
 
@@ -196,7 +214,7 @@ def is_event_loop(frame: Frame) -> bool:
 
 
 def is_library(frame: Frame) -> bool:
-    """Whether the call is in the standard library, judged by where it lies if that is known."""
+    """Return whether a frame is in the standard library, judging by its file if that is known."""
     return is_standard(frame.module, frame.file)
 
 
@@ -208,14 +226,17 @@ def _is_installed(frame: Frame) -> bool:
 
 
 def bare(frame: Frame) -> str:
-    """The function's own name: all that every Python's traceback text tells."""
+    """Return the unqualified function name, which is all that a printed traceback shows in every
+    version.
+    """
     return frame.function.rpartition(".")[2]
 
 
 def place(frame: Frame) -> str:
-    """`module.function`, the last part of each: paths and classes are not in every text.
+    """Return `module.function` with only the last component of each, because some logs lack
+    packages and classes.
 
-    What passes on a call is named by the function that it is written in, if that is known.
+    A lambda or comprehension is named after the enclosing function, if that is known.
     """
     module = original_name(frame.module).rpartition(".")[2]
     names = _written_in(frame)
@@ -223,12 +244,12 @@ def place(frame: Frame) -> str:
 
 
 def qualified_place(frame: Frame) -> str:
-    """`package.module.Class.function`, as far as it is known."""
+    """Return the frame's `package.module.Class.function`, as far as it is known."""
     return ".".join([frame.module.removeprefix(OURS), *_written_in(frame)])
 
 
 def test_of(frame: Frame) -> str:
-    """`module.Class.test_function` for a frame of a test; empty for any other."""
+    """Return `module.Class.test_function` for the frame of a test, and "" for any other frame."""
     names = _written_in(frame)
     module = frame.module.rpartition(".")[2]
     return ".".join([module, *names]) if names[-1].startswith("test") else ""
@@ -252,7 +273,8 @@ def _is_below(module: str, prefixes: tuple[str, ...]) -> bool:
 
 
 def _passes_on(frame: Frame) -> str:
-    """Why a call of our own code only stands between two others."""
+    """Return why a frame of the subject only forwards a call, or "" if it is an ordinary
+    function."""
     rest, _, last = frame.function.rpartition(".")
     if last == "<module>":
         return "a module's top level"
@@ -266,8 +288,9 @@ def _passes_on(frame: Frame) -> str:
 
 
 def _without_raisers(steps: Sequence[Step], asserters: bool) -> list[Step]:
-    """A helper that only raises what its caller found, or asserts what its caller states, is not
-    where it went wrong."""
+    """Drop the innermost helpers that only raise or assert for their caller, since the bug is in
+    the caller.
+    """
     kept = [at for at, step in enumerate(steps) if not step.dropped]
     result = list(steps)
     count = _asserting([steps[at].frame for at in kept]) if asserters else 0
@@ -285,8 +308,11 @@ def _without_raisers(steps: Sequence[Step], asserters: bool) -> list[Step]:
 
 
 def _asserting(frames: Sequence[Frame], *, raised: bool = False) -> int:
-    """How many of the innermost calls are assertion helpers, whatever they are called: what must
-    hold is stated by the call before them. `raised`: the last one had another function raise."""
+    """Return how many of the innermost frames are assertion helpers, whatever their names are.
+
+    A helper checks a condition that its caller supplies. `raised` means that the last frame called
+    another function to raise the error.
+    """
     if not frames:
         return 0
     inner = frames[-1]
@@ -298,6 +324,7 @@ def _asserting(frames: Sequence[Frame], *, raised: bool = False) -> int:
             return count
         if not forwards(caller.statement):
             break
-    # Only whoever calls it knows what is true or not: a name or a result may stand for that.
+    # A helper that asserts a bare argument checks its caller's condition, which may be a name or a
+    # result.
     truth = asserts_truth(inner.source) or _STATES.fullmatch(bare(inner))
     return 1 if truth and len(frames) > 1 else 0

@@ -1,7 +1,7 @@
-"""Whether a function knows an error: it handles it elsewhere, where it calls what now raised it.
+"""Detects whether a function catches an error from the same call elsewhere in its body.
 
-A check that passes over what a parser refuses, and then has it read what it wrote itself, shows one
-bug by whatever the parser finds wrong there.
+A typical check ignores inputs that a parser rejects, and then makes the parser read the subject's
+own output. All errors from that second call are one bug, whatever the parser complains about.
 """
 
 from __future__ import annotations
@@ -16,18 +16,19 @@ from types import FrameType, TracebackType
 from typing import Final
 
 _ANYTHING: Final = (BaseException, Exception)
-"""Who catches these documents nothing."""
+"""The exception types that are too broad to show that a function expects a particular error."""
 
 
 def is_known(entry: TracebackType, error: BaseException, statement: str) -> bool:
-    """Whether the function of this call catches such an error of what it calls in `statement`, but
-    not there."""
+    """Return whether the frame's function catches this error around the call in `statement`
+    elsewhere, but not at the failing line.
+    """
     frame, called = entry.tb_frame, statement.partition("(")[0].strip()
     if not frame.f_code.co_exceptiontable or not called:
         return False
     try:
         body = _body(frame)
-    except Exception:  # the source is not what ran, or cannot be had
+    except Exception:  # the source is unavailable, or differs from the code that ran
         return False
     line = entry.tb_lineno - frame.f_code.co_firstlineno + 1
     known = False
@@ -43,13 +44,14 @@ def is_known(entry: TracebackType, error: BaseException, statement: str) -> bool
 
 
 def _body(frame: FrameType) -> list[ast.stmt]:
-    """The statements of the function that runs, with lines counted from its first one on."""
+    """Return the statements of the frame's function, with line numbers relative to its first
+    line."""
     code = frame.f_code
     lines = linecache.getlines(code.co_filename, frame.f_globals)[code.co_firstlineno - 1 :]
     return _first_block(tuple(lines))
 
 
-@functools.lru_cache(maxsize=256)  # a recursion has one function in a thousand calls
+@functools.lru_cache(maxsize=256)  # a recursion has the same function in a thousand frames
 def _first_block(lines: tuple[str, ...]) -> list[ast.stmt]:
     function = ast.parse(textwrap.dedent("".join(inspect.getblock(list(lines))))).body[0]
     return function.body if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef) else []
@@ -65,7 +67,7 @@ def _tries(statements: list[ast.stmt]) -> Iterator[ast.Try]:
 
 
 def _calls(statements: list[ast.stmt]) -> Iterator[str]:
-    """Names of the functions that these statements call, as written in the source."""
+    """Yield the names of the functions that these statements call, as written in the source."""
     for statement in statements:
         for node in ast.walk(statement):
             if isinstance(node, ast.Call):
@@ -77,7 +79,10 @@ def _within(statements: list[ast.stmt], line: int) -> bool:
 
 
 def _catches(names: ast.expr | None, frame: FrameType, error: BaseException) -> bool:
-    """Whether an `except` with these names catches the error; only plain names are looked up."""
+    """Return whether an `except` clause with these names catches the error.
+
+    Only plain and dotted names are resolved.
+    """
     match names:
         case ast.Tuple(elts=several):
             return any(_catches(one, frame, error) for one in several)

@@ -1,4 +1,4 @@
-"""What a log puts before each line of a traceback: found at its first line, and taken off. Pure."""
+"""Detects a log's line prefix from the first line of a traceback, and removes it from all lines."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 
 MAX_PREFIX = 200
-"""Characters before a traceback that may be the mark of a log, to be expected on every line."""
+"""The maximum length of a prefix whose contents may vary from line to line, as a timestamp does."""
 MAX_LINE = 10_000
-"""Characters of a line that are looked at."""
+"""The maximum number of characters of a line that are examined."""
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")  # sanitizers and Python 3.13 colour their reports
 
@@ -20,7 +20,9 @@ def plain_lines(text: str) -> list[str]:
 
 
 def shape(before: str, following: Sequence[str]) -> str:
-    """A pattern for what a log puts before each line, made of what it put before the first."""
+    """Return a regular expression for the log's line prefix, generalized from the first line's
+    prefix `before`.
+    """
     exact = re.escape(before)
     if not before.strip() or len(before) > MAX_PREFIX:
         return exact
@@ -31,12 +33,12 @@ def shape(before: str, following: Sequence[str]) -> str:
     )
     gap = before[len(body) :]
     pattern = "".join(kinds) + re.escape(gap)
-    # Only the first line has it when the message of a log call was put on the same line.
+    # If a log message shares the first line, the following lines do not have the same prefix.
     return pattern if all(re.match(pattern, line + gap) for line in following if line) else exact
 
 
 def stripped(lines: Sequence[str], shape: str) -> list[str]:
-    """The lines without what the log put before them."""
+    """Return the lines without the prefix that matches `shape`."""
     if not shape:
         return list(lines)
     prefix, blank = re.compile(shape), re.compile(re.sub(r"(?:\\ )+$", "", shape))

@@ -23,7 +23,7 @@ from fuzzfarm.targets.support.masking import Masker
 
 _BLOB: Final = r"(@reproduce_failure\('[^']*', b')[^'\n]*"
 _CHECK: Final = bytes(8)
-"""The bytes before a sealed fingerprint, by which a wrong key is noticed."""
+"""The bytes before an encrypted fingerprint, which reveal whether the key was right."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -89,7 +89,7 @@ def shown_line(exact: str, shown: Failure, own: tuple[str, ...]) -> str:
 def ids_of(failure: Failure, scope: Scope, split: str = "") -> tuple[str, ...]:
     """Return the current ID of a masked failure, followed by its other IDs.
 
-    `split` is the end of the fingerprint of a part that a person has split off.
+    `split` is the fingerprint suffix of a part of the crash that a user has split off.
     """
     note = failure.masking
     if note is None or not note.ids:
@@ -105,7 +105,9 @@ def ids_of(failure: Failure, scope: Scope, split: str = "") -> tuple[str, ...]:
 
 
 def with_part(failure: Failure, scope: Scope, split: str) -> Failure:
-    """Return the failure with the ID of a part noted, if only a secret leads to that ID."""
+    """Return the failure with the ID of a split-off part recorded, if computing that ID needs a
+    secret.
+    """
     note = failure.masking
     if note is None or not (split and note.sealed) or exact_line(failure, scope.own) is None:
         return failure

@@ -20,11 +20,14 @@ class Masking(NamedTuple):
     variables: tuple[str, ...] = ()
     """The environment variables whose values are the key of `sealed`."""
     part_ids: tuple[tuple[str, str], ...] = ()
-    """The ID of each part that was split off, after the text that ends its fingerprint."""
+    """The ID of each part that was split off, as pairs of fingerprint suffix and ID."""
 
 
 def from_record(record: dict[str, Any]) -> Masking:
-    """Return the note in a JSON object. Raise KeyError, TypeError or ValueError if it is none."""
+    """Return the note in a JSON object.
+
+    Raise KeyError, TypeError or ValueError if it is malformed.
+    """
     note = Masking(
         input_spans=tuple((int(start), int(end)) for start, end in record["input_spans"]),
         ids=tuple(map(str, record["ids"])),

@@ -1,4 +1,4 @@
-"""Native deaths and hangs read from what faulthandler, sanitizers and gdb say in a log. Pure."""
+"""Parses native crashes and hangs from the reports of faulthandler, sanitizers and gdb in a log."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ _SIGNALS = {
     "Floating-point exception": "SIGFPE",
     "Illegal instruction": "SIGILL",
 }
-"""faulthandler's words; for any other fatal error the interpreter aborts."""
+"""The signal for each of faulthandler's messages.
+
+On any other fatal error, the interpreter aborts.
+"""
 _LATE = re.compile(
     r"(?i)time_?d?_?out\w*$|^timeout|hang$|alarm\w*$|deadline\w*$|^KeyboardInterrupt$"
 )
@@ -34,15 +37,15 @@ _SAID = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\):\Z|\)
 def failure_from_output(text: str) -> Failure | None:
     """Return the failure in a process's last faulthandler, sanitizer or gdb report.
 
-    Return None if the output has no such report. Colours, log prefixes and other output around
-    the report are ignored. A faulthandler timeout is a hang; every other report is a death.
+    Return None if the output has no such report. Colours, log prefixes and other output around the
+    report are ignored. A faulthandler timeout is a hang, and every other report is a process crash.
     """
     found = last_death([line[:MAX_LINE].rstrip() for line in plain_lines(text)])
     return found[1] if found else None
 
 
 def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
-    """Where the last native stack begins, and what it says; None without one."""
+    """Return the line index and the failure of the last native report, or None if there is none."""
     found = [
         (at, start)
         for at, line in enumerate(lines)
@@ -65,7 +68,9 @@ def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
 
 
 def hung(failure: Failure) -> Failure:
-    """The failure, as a hang if a timer of the driver, a test runner or a person interrupted it."""
+    """Return the failure as a hang if a driver's or test runner's timeout or Ctrl-C interrupted it,
+    and otherwise unchanged.
+    """
     sieve = Sieve(failure, ())
     links = [failure, *failure.chain]
     for at, link in enumerate(links):
@@ -80,7 +85,11 @@ def hung(failure: Failure) -> Failure:
 
 
 def _hung(text: str) -> Failure:
-    """The stack that hung: of the last thread, which is the main one, unless it only waits."""
+    """Return the stack that hung.
+
+    This is the last thread that is not waiting in the standard library, or else the last thread,
+    which is the main one.
+    """
     starts = [found.start() for found in re.finditer(r"(?m)^(?:Current t|T)hread 0x", text)]
     bounds = [*starts, len(text)] if starts else [0, len(text)]
     stacks = [from_death("", text[a:b]) for a, b in itertools.pairwise(bounds)]

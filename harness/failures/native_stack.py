@@ -1,11 +1,11 @@
-"""Stacks of native code, as gdb, sanitizers and, from 3.14 on, faulthandler write them. Pure."""
+"""Parses native stack traces from gdb, sanitizers and, since Python 3.14, faulthandler."""
 
 from __future__ import annotations
 
 import re
 
 MAX_CALLS = 100
-"""Innermost calls of a stack that are read."""
+"""The maximum number of innermost frames that are read."""
 
 _CALL = re.compile(
     r"\s*(?:#\d+\s+(?:0x[0-9a-fA-F]+ in )?(?P<name>[^\s(]+)(?P<rest>.*)"
@@ -26,9 +26,10 @@ _HIDDEN_LIBRARY = re.compile(
 
 
 def native_calls(text: str) -> list[tuple[str, str, int, str]]:
-    """The first stack's calls as library (or source file), function, line and file.
+    """Return the frames of the first stack as (library or source file, function, line, file).
 
-    Outermost first; those of the interpreter, the C library and the tools themselves are left out.
+    The frames are outermost first. Those of the interpreter, the C library and the tools themselves
+    are left out.
     """
     calls: list[tuple[str, str, int, str]] = []
     begun = 0

@@ -1,7 +1,7 @@
-"""Where a failure began: which link of its chain, or which member of a group, names it. Pure.
+"""Finds where a failure began: the link of its chain, or the member of a group, that identifies it.
 
-An error that is caught and raised again as another is still the same bug: the cause that lies
-furthest back names it. What only fails while another error is handled is a bug of its own.
+An error that is caught and re-raised as another is still the same bug, so the earliest cause
+identifies it. An independent error that occurs while another one is handled is a separate bug.
 """
 
 from __future__ import annotations
@@ -15,14 +15,16 @@ from fuzzfarm.harness.failures.statement import raises
 
 
 def links(failure: Failure) -> Iterator[Failure]:
-    """The failure, what is behind it, and the members of groups, the nearest first."""
+    """Yield the failure, its causes and contexts, and the members of its groups, nearest first."""
     yield failure
     for link in (*failure.chain, *failure.members):
         yield from links(link)
 
 
 def resolved(failure: Failure) -> Failure:
-    """The failure with what another process said of it in place of how it was sent over."""
+    """Replace each remote traceback in the chain with the error that it describes, with the remote
+    frames.
+    """
     chain = list(failure.chain)
     for at, link in enumerate(chain):
         if is_remote(link.type) and link.frames:
@@ -32,12 +34,14 @@ def resolved(failure: Failure) -> Failure:
 
 
 def origin(failure: Failure, sieve: Sieve) -> Failure:
-    """The link that names the failure: the furthest one that came from code that may."""
-    for kind in ("hang", "oracle"):  # whatever was made of it on the way out
+    """Return the link that identifies the failure: the earliest cause with a frame that `sieve`
+    selects.
+    """
+    for kind in ("hang", "oracle"):  # these win, whatever they were re-raised as
         found = next((link for link in links(failure) if link.kind == kind), None)
         if found is not None:
             return found
-    # Handlers near the limit hit it again: only the deepest stack says where the recursion is.
+    # Handlers near the limit hit it again, so only the deepest stack shows where the recursion is.
     limits = [link for link in links(failure) if link.type == "RecursionError"]
     if limits:
         return max(limits, key=lambda link: len(link.frames))
@@ -86,7 +90,10 @@ def _furthest(failure: Failure, sieve: Sieve) -> Failure:
 
 
 def _first(members: Sequence[Failure], sieve: Sieve) -> Failure:
-    """The member that names its group, whatever their order is: tasks end as they like."""
+    """Return the member that identifies a group.
+
+    The choice ignores their order, because tasks finish in any order.
+    """
 
     def rank(member: Failure) -> tuple[object, ...]:
         functions = [(frame.module, frame.function) for frame in member.frames[-1:]]
@@ -97,9 +104,10 @@ def _first(members: Sequence[Failure], sieve: Sieve) -> Failure:
 
 
 def _is_new(outer: Failure, inner: Failure, sieve: Sieve) -> bool:
-    """Whether `outer` came up by itself while `inner` was handled, and does not only tell of it.
+    """Return whether `outer` is an independent error that occurred while `inner` was being handled.
 
-    It tells of it if the handler raised it, or a function that the handler called to raise it.
+    `outer` merely reports `inner` if the handler raised it, directly or through a function that
+    only raises.
     """
     names = sieve.names(outer.frames, also_raisers=True)
     if not names or not inner.frames:

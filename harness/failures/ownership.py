@@ -11,7 +11,7 @@ import re
 import sys
 from typing import Final
 
-# The standard library of all supported versions: a name must not depend on who looks.
+# The standard library of all supported versions, so that crash IDs do not depend on the version.
 _OTHER_STDLIB: Final = """
     _android_support _apple_support _ast_unparse _colorize _opcode_metadata _py_warnings _pyrepl
     aifc annotationlib asynchat asyncore audioop cgi cgitb chunk compression crypt distutils
@@ -45,7 +45,7 @@ class Project:
         return top in self.packages or not is_library
 
     def is_test(self, module: str, file: str) -> bool:
-        """Return whether a module holds tests, or lies among them and so supports them."""
+        """Return whether a module contains tests, or is a helper in a folder of tests."""
         folders = file.split("/")[:-1]
         if self.root and file.startswith(f"{self.root}/") and not INSTALLED_FILE.search(file):
             folders = folders[self.root.count("/") + 1 :]

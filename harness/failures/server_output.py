@@ -1,4 +1,6 @@
-"""What a server said last before it died, without what differs from death to death. Pure."""
+"""Extracts the cause of a server's crash from its log, without the details that vary between
+crashes.
+"""
 
 from __future__ import annotations
 
@@ -7,11 +9,13 @@ import re
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
 
 MAX_LINES = 200
-"""Lines at the end of a log in which the cause of a death is looked for: stacks follow it."""
+"""The number of lines at the end of a log that are searched for a fatal message, which stack traces
+may follow.
+"""
 NEAR = 5
-"""Lines at the end in which a mere error may be the cause."""
+"""The number of lines at the end of a log in which an ordinary error may be the cause."""
 MAX_WORDS = 160
-"""Characters that name a death."""
+"""The maximum number of characters of the line that identifies a crash."""
 
 _DEADLY = re.compile(
     r"\b(?:panic(?:ked)?|fatal|abort(?:ed|ing)?|assert(?:ion)?|crash(?:ed)?|sigsegv|segfault"
@@ -25,7 +29,7 @@ _MARK = re.compile(
     rf"(?:\[[^\]]*\]|\d[\w:.,+/-]*|{_MONTH}|{_LEVEL}(?=[\s:\]|-]+\S)|[#*|>-])[\s:,|-]*",
     re.IGNORECASE,
 )
-"""One of the marks that logs put before what they say: time, process, thread, level."""
+"""A pattern for one field of a log line's prefix: a time, process, thread or level."""
 _VALUES = (
     re.compile(r"\"[^\"]*\"|'[^']*'|`[^'`]*['`]"),
     re.compile(r"0x[0-9a-fA-F]+|\b[0-9a-fA-F]{8,}\b"),
@@ -35,7 +39,7 @@ _VALUES = (
 
 
 def of(log: str) -> str:
-    """The line of a log that tells of its server's death, without marks and values.
+    """Return the log line that best explains a server's crash, without its prefix and its values.
 
     >>> of("7:M 22 Nov 2026 04:00:00.123 # crashed by signal: 11, at '0x7f'\\nbye\\n")
     'crashed by signal: _, at _'
@@ -53,5 +57,5 @@ def of(log: str) -> str:
 
 
 def death(cause: str, log: str) -> Failure:
-    """The failure of a server that died of `cause` (`SIGSEGV`, `exit 3`), by its log."""
+    """Return the failure of a server from its exit cause (`SIGSEGV`, `exit 3`) and its log."""
     return Failure("death", cause, message=of(log), text=log[-MAX_TEXT:])

@@ -1,7 +1,8 @@
-"""The shape of a statement that failed: what was done to what, without what an edit changes.
+"""Reduces a failing statement to its shape, which survives harmless edits of the source.
 
-`"self._rows[at + 1]"` becomes `"._rows[_]"`: no positions, layout, quotes, local names or values,
-and no more of what is inside than it takes to tell it apart. Pure; standard library only.
+`"self._rows[at + 1]"` becomes `"._rows[_]"`. A shape has no positions, layout, quoting style, local
+names or values, and only as much inner detail as is needed to distinguish the statement. The
+functions have no side effects and use only the standard library.
 """
 
 from __future__ import annotations
@@ -15,9 +16,9 @@ import warnings
 from collections.abc import Iterable
 
 MAX_STATEMENT = 240
-"""Characters of a statement that are kept."""
+"""The maximum number of characters of a statement that are kept."""
 MAX_SHAPE = 120
-"""Characters of a shape."""
+"""The maximum number of characters of a shape."""
 
 _TOKEN = re.compile(
     r"""[rRbBuUfFtT]{0,2}(?:'''|\"\"\"|'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*")"""
@@ -31,7 +32,7 @@ _METHODS = frozenset(
     for known in (str, bytes, list, dict, set, int, float, re.Pattern, re.Match)
     for name in dir(known)
 ) | {"read", "write", "close", "name", "value", "type"}
-"""Anything may have these: they say little of where they stand."""
+"""Attribute names that are too common to identify a location."""
 _SYMBOLS: dict[type[ast.AST], str] = {
     **{ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Div: "/", ast.FloorDiv: "//"},
     **{ast.Mod: "%", ast.Pow: "**", ast.LShift: "<<", ast.RShift: ">>", ast.MatMult: "@"},
@@ -44,7 +45,10 @@ _SYMBOLS: dict[type[ast.AST], str] = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Shape:
-    """What was done to what: `text`; how many `names` of the program and other `steps` it has."""
+    """The shape of a statement.
+
+    `names` counts its program-specific names, and `steps` its operations.
+    """
 
     text: str = ""
     names: int = 0
@@ -52,25 +56,29 @@ class Shape:
 
     @property
     def is_telling(self) -> bool:
-        """Whether few statements look like this one, so that it names a place by itself."""
+        """Whether the shape is distinctive enough to identify a location by itself."""
         return self.names > 0 or self.steps > 1
 
 
 def failing(line: str, begin: int | None = None, end: int | None = None) -> str:
-    """The part of a source line that failed (columns in characters; None: all of it)."""
+    """Return the failing part of a source line.
+
+    Columns count characters, and None means the whole line.
+    """
     part = line if begin is None else line[begin:end]
     if begin and re.search(r"\.\s*$", line[:begin]):
-        part = f"_.{part}"  # an attribute of what stands in the lines above
+        part = f"_.{part}"  # an attribute of an expression on the lines above
     return part.strip()[:MAX_STATEMENT]
 
 
 def raises(statement: str) -> bool:
-    """Whether the statement raises an exception of its own choice."""
+    """Return whether the statement is a `raise` statement."""
     return re.match(r"raise\b", statement) is not None
 
 
 def is_assertion(statement: str, source: str) -> bool:
-    """Whether the line asserts nothing but its function's arguments, or raises an AssertionError.
+    """Return whether the line raises AssertionError or asserts only plain names, as an assertion
+    helper does.
 
     >>> is_assertion("a == b", "assert a == b"), is_assertion("n < 10", "assert n < 10")
     (True, False)
@@ -84,7 +92,7 @@ def is_assertion(statement: str, source: str) -> bool:
 
 
 def asserts_truth(source: str) -> bool:
-    """Whether the line asserts that an argument is true, or that it is not.
+    """Return whether the line asserts a single name or its negation.
 
     >>> asserts_truth("assert ok, why"), asserts_truth("assert a == b")
     (True, False)
@@ -96,7 +104,8 @@ def asserts_truth(source: str) -> bool:
 
 
 def states(statement: str) -> bool:
-    """Whether it calls a function with a condition, as one does that only states what must hold.
+    """Return whether the statement is a call whose first argument is a condition, as for an
+    assertion helper.
 
     >>> states("ensure(n != 7)"), states("parse(text)"), states("check(isinstance(n, int), n)")
     (True, False, True)
@@ -120,7 +129,8 @@ def _is_condition(node: ast.AST) -> bool:
 
 
 def forwards(statement: str) -> bool:
-    """Whether it only calls a function with what it was given itself.
+    """Return whether the statement is a call that only passes on plain names as positional
+    arguments.
 
     >>> forwards("ensure(ok)"), forwards("ensure(rows[0])")
     (True, False)
@@ -133,7 +143,7 @@ def forwards(statement: str) -> bool:
 
 
 def hands_over(source: str) -> bool:
-    """Whether the line is a call with several values, and uses nothing of what it returns.
+    """Return whether the line is a call with several arguments whose result is ignored.
 
     >>> hands_over("same(total(rows), 7)"), hands_over("at = find(rows, 7)")
     (True, False)
@@ -145,7 +155,9 @@ def hands_over(source: str) -> bool:
 
 
 def literal(statement: str) -> str:
-    """The first text that is written in it, as far as nothing is put into it; empty if none is."""
+    """Return the first string literal in the statement up to its first format placeholder, or "" if
+    there is none.
+    """
     tree = parsed(statement.strip()[:MAX_STATEMENT])
     for node in ast.walk(tree) if tree is not None else ():
         match node:
@@ -156,9 +168,9 @@ def literal(statement: str) -> str:
 
 
 def shape(statement: str) -> Shape:
-    """What the statement does; without text if it cannot be read.
+    """Return the shape of a statement, with empty text if the statement cannot be parsed.
 
-    It may be the first line of several.
+    The statement may be only the first of several lines.
 
     >>> shape("x = self.rows[at]").text, shape("if name in found(").text, shape("a, b = c").text
     ('.rows[_]', '_ in found()', '_')
@@ -174,14 +186,17 @@ def shape(statement: str) -> Shape:
     return Shape(text[:MAX_SHAPE], writer.names, writer.steps)
 
 
-@functools.lru_cache(maxsize=256)  # each version of a crash's fingerprint asks for the same ones
+@functools.lru_cache(maxsize=256)  # every fingerprint version parses the same statements
 def parsed(text: str) -> ast.AST | None:
-    """The statement, which nobody may change; None if it cannot be read."""
+    """Parse a possibly incomplete statement, or return None.
+
+    The result is cached and must not be modified.
+    """
     text, rest = _open_end(text[2:] if text.startswith("elif") else text)
     for ending in (rest, f"{rest} pass", f"{rest}: pass", f" _{rest}", f" _{rest}: pass"):
         try:
             with warnings.catch_warnings():
-                warnings.simplefilter("ignore")  # of old escapes in the subject's strings
+                warnings.simplefilter("ignore")  # about invalid escapes in the subject's strings
                 body = ast.parse(text + ending).body
         except (SyntaxError, ValueError, RecursionError, MemoryError):
             continue
@@ -191,7 +206,7 @@ def parsed(text: str) -> ast.AST | None:
 
 
 def _open_end(text: str) -> tuple[str, str]:
-    """The text without a comment at its end, and the brackets that are missing after it."""
+    """Return the text without its trailing comment, and the closing brackets that it lacks."""
     kept, missing = list[str](), list[str]()
     for token in _TOKEN.finditer(text):
         if token["comment"]:
@@ -206,7 +221,9 @@ def _open_end(text: str) -> tuple[str, str]:
 
 
 def _failing_part(node: ast.AST) -> ast.AST:
-    """What may fail by itself: an expression, where the statement only uses its value."""
+    """Return the part of a statement that can fail: the expression, if the statement only uses its
+    value.
+    """
     match node:
         case ast.Assign(value=part) | ast.AnnAssign(value=ast.expr() as part):
             return _failing_part(part)
@@ -230,7 +247,7 @@ def _failing_part(node: ast.AST) -> ast.AST:
 
 
 def surroundings(source: str) -> Shape:
-    """All that is done in the line of a statement which says too little by itself.
+    """Return a detailed shape of the whole line, for a statement that is too generic by itself.
 
     >>> surroundings("self.total = int(text)").text, surroundings("total = int(text)").text
     ('.total = int(_)', 'int(_)')
@@ -246,7 +263,9 @@ def surroundings(source: str) -> Shape:
 
 
 def first_choice(statement: str) -> str:
-    """The statement; of a condition that fails as a whole, what stands before its first `or`."""
+    """Return the first operand if the failing part is an `or` expression, and otherwise the
+    statement.
+    """
     tree = parsed(statement.strip()[:MAX_STATEMENT])
     match tree and _failing_part(tree):
         case ast.BoolOp(op=ast.Or(), values=[first, *_]):
@@ -255,7 +274,9 @@ def first_choice(statement: str) -> str:
 
 
 def operand(source: str, statement: str) -> str:
-    """The operand of `and` and `or` in a line that has the statement in it; else the line."""
+    """Return the smallest operand of `and` or `or` in the line that contains the statement, or else
+    the line.
+    """
     line, part = (parsed(text.strip()[:MAX_STATEMENT]) for text in (source, statement))
     if line is None or part is None:
         return source
@@ -265,7 +286,7 @@ def operand(source: str, statement: str) -> str:
 
 
 class _Writer(ast.NodeVisitor):
-    """Writes one shape, and counts what it says."""
+    """A visitor that writes the text of one shape, and counts its names and operations."""
 
     def __init__(self, *, detailed: bool = False) -> None:
         self._detailed = detailed
@@ -296,15 +317,15 @@ class _Writer(ast.NodeVisitor):
         return "''"
 
     def visit_Set(self, _: ast.Set) -> str:
-        return "''"  # may be what stands in the braces of a format string
+        return "''"  # this may be a field of a format string
 
     def visit_Attribute(self, node: ast.Attribute) -> str:
-        # Local names say nothing, and `self` is another name where a method became a function.
+        # Local names are not distinctive, and `self` is renamed when a method becomes a function.
         of = "" if isinstance(node.value, ast.Name) else self.visit(node.value)
         return f"{of}.{self._named(node.attr)}"
 
     def method(self, node: ast.Attribute) -> str:
-        """What is called, or looked up in vain."""
+        """Return the shape of an attribute that is called, or whose lookup failed."""
         of = "" if isinstance(node.value, ast.Name) else self.visit(node.value)
         return f"{of}.{self._named(node.attr, generic=_METHODS)}"
 
@@ -319,7 +340,7 @@ class _Writer(ast.NodeVisitor):
                 name = self.visit(called)
         if self._detailed:
             return f"{name}({self._all([*node.args, *(word.value for word in node.keywords)])})"
-        return f"{name}()"  # what stands between is often in the next lines
+        return f"{name}()"  # the arguments are often on the following lines
 
     def visit_Subscript(self, node: ast.Subscript) -> str:
         self.steps += 1
@@ -383,6 +404,6 @@ class _Writer(ast.NodeVisitor):
         return f" {_SYMBOLS[type(op)]} ".join([self._operand(operand) for operand in operands])
 
     def _operand(self, node: ast.AST) -> str:
-        """Only what is simple: a part of a formula is soon a function of its own."""
+        """Write only simple operands, because subexpressions are often extracted into functions."""
         simple = isinstance(node, ast.Attribute | ast.Name | ast.Constant)
         return str(self.visit(node)) if simple or self._detailed else "_"

@@ -1,14 +1,15 @@
-"""Counts of branches that were taken, which the bytecode of the subject keeps itself.
+"""Inline branch counters, which the subject's bytecode increments itself.
 
-atheris has each branch call a function. To count in a constant of the code takes a tenth of that
-time:
+atheris makes each branch call a function. Incrementing an object among the code's constants takes a
+tenth of that time:
 
     branch.hits = MORE[branch.hits]
 
-What an execution reached is copied behind it to the counters of libFuzzer, which knows no other. A
-subject has many more branches than its inputs reach, so only those that any execution has reached
-are cleared and copied, in the order in which they were. That is done in groups, by code without a
-loop: branches that were found together are mostly idle together, and an idle group is not copied.
+After each execution the counts are copied to libFuzzer's counters, which are the only ones that
+libFuzzer reads. A subject has many more branches than its inputs reach, so only the branches that
+some execution has reached are cleared and copied, in the order of their discovery. Generated code
+without loops does this in groups. Branches that were discovered together tend to be idle together,
+and an idle group is not copied.
 """
 
 from __future__ import annotations
@@ -21,61 +22,74 @@ from collections.abc import Callable
 from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
-"""Count → the next one."""
+"""A table from a hit count to the next count, which saturates at 255."""
 KIND_BITS: Final = 4
-"""Lowest bits of a feature, which say how often its branch was taken."""
+"""The number of low bits of a feature that hold the hit-count bucket of its branch."""
 GROUP: Final = 30
-"""Branches of a group, at most: Python builds a longer tuple item by item."""
+"""The maximum number of branches in a group.
+
+Python builds a longer tuple item by item, which is slow.
+"""
 _ALL: Final = slice(None)
 
 
 class Branch:
-    """One branch. `number` is that of a counter of libFuzzer's which was reserved for it."""
+    """The counter of one branch. `number` is the index of the libFuzzer counter reserved for it."""
 
     __slots__ = ("hits", "number")
 
     def __init__(self, number: int) -> None:
         self.number = number
         self.hits: Any = self
-        """Count in the current execution; the branch itself until an execution has reached it."""
+        """The hit count in the current execution, or the branch itself until an execution has
+        reached it.
+        """
 
     def __index__(self) -> int:
-        """The count 0, which is asked for when the branch is reached for the first time."""
+        """Register the branch as discovered and return 0.
+
+        `MORE[branch.hits]` calls this on the first hit.
+        """
         _found.append(self)
         return 0
 
     def __reduce__(self) -> tuple[Callable[[int], Branch], tuple[int]]:
-        """Subjects copy and store functions, with all that is in their code."""
+        """Support copying and pickling, because subjects may copy a function with all its
+        constants.
+        """
         return _numbered, (self.number,)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Group:
-    """Reached branches with counters of libFuzzer that follow each other."""
+    """A group of reached branches that are copied to consecutive libFuzzer counters."""
 
     clear: Callable[[], None]
     read: Callable[[], tuple[int, ...]]
     idle: tuple[int, ...]
-    """What `read` gives when none of them was taken."""
+    """The result of `read` if none of the branches was taken."""
     counters: memoryview
     room: memoryview
-    """Their counters, and those of branches that may join them."""
+    """The counters of the group's branches, followed by free counters for branches that join
+    later."""
     first: int
-    """Place of the first one among all reached branches."""
+    """The index of the group's first branch in `_reached`."""
 
 
 _files: Final[dict[tuple[str, int], list[Branch]]] = {}
-"""Path of a source file, and the number of its branches → its branches."""
+"""The branches of each source file, keyed by the file's path and its number of branches."""
 _found: Final[list[Branch]] = []
-"""Branches that were just reached for the first time."""
+"""The branches that were just reached for the first time and are not in a group yet."""
 _reached: Final[list[Branch]] = []
 _known: Final[set[Branch]] = set()
-"""The reached branches once more: a list is quicker to go through, a set to ask."""
+"""A set of the branches in `_reached`, for fast membership tests."""
 _groups: Final[list[_Group]] = []
 _taken: Final[dict[int, int]] = {}
-"""Number of a file's first counter → how many of its counters belong to groups."""
+"""The number of each file's counters that are assigned to groups, keyed by the file's first
+counter.
+"""
 _start = 0
-"""Address of libFuzzer's first counter; 0: it has none yet."""
+"""The address of libFuzzer's first counter, or 0 if it has none yet."""
 
 
 def _numbered(number: int) -> Branch:
@@ -84,18 +98,23 @@ def _numbered(number: int) -> Branch:
 
 
 def branches_of(path: str, size: int, reserve: Callable[[], int]) -> list[Branch]:
-    """The `size` branches of a source file, the same ones whenever it is loaded. `reserve` gives
-    the number of another counter of libFuzzer's."""
+    """Return the `size` branches of a source file, which are the same each time that it is loaded.
+
+    `reserve` allocates a libFuzzer counter and returns its index.
+    """
     if (path, size) not in _files:
         _files[path, size] = [Branch(reserve()) for _ in range(size)]
     return _files[path, size]
 
 
 def begin(start: int) -> None:
-    """Write to the counters at this address from now on; 0: they are asked for by `features`."""
-    global _start  # noqa: PLW0603 - libFuzzer has one address for the whole process
+    """Reset all branches, and copy counts to the libFuzzer counters at address `start` from now on.
+
+    Pass 0 if the counts are read with `features` instead.
+    """
+    global _start  # noqa: PLW0603 - a process has only one array of libFuzzer counters
     _start = start
-    for branch in (*_found, *_reached):  # what imports have reached is not what inputs do
+    for branch in (*_found, *_reached):  # coverage from imports must not count for inputs
         branch.hits = branch
     _found.clear()
     _reached.clear()
@@ -105,20 +124,21 @@ def begin(start: int) -> None:
 
 
 def clear() -> None:
-    """Begin an execution."""
-    if _found:  # between executions, or by one that failed
+    """Reset the counts before an execution."""
+    if _found:  # found between executions, or by a failing one
         _take_in()
     for group in _groups:
-        wipe = group.clear  # Python 3.11 is slow to call what a slot holds
+        wipe = group.clear  # calling a slot directly is slow on Python 3.11
         wipe()
 
 
 def write() -> None:
-    """Tell libFuzzer what was counted since; its counters were 0 then."""
+    """Copy the counts to libFuzzer's counters, which must have been zero when the execution
+    began."""
     if _found:
         _take_in()
     for group in _groups:
-        read = group.read  # Python 3.11 is slow to call what a slot holds
+        read = group.read  # calling a slot directly is slow on Python 3.11
         if (hits := read()) != group.idle:
             group.counters[_ALL] = bytearray(hits)
 
@@ -138,18 +158,18 @@ def restore(saved: dict[Branch, Any]) -> None:
 
 
 def reached() -> int:
-    """Number of branches that executions have reached."""
+    """Return the number of branches that any execution has reached."""
     return len(_reached)
 
 
 def features(kinds: bytes) -> list[int]:
-    """Features of the current execution. `kinds` maps a count to the lowest bits of its feature."""
+    """Return the features of the current execution. `kinds` maps a hit count to its bucket."""
     _take_in()
     return [one.number << KIND_BITS | kinds[one.hits] for one in _reached if one.hits]
 
 
 def _take_in() -> None:
-    """Give counters to the branches that were reached for the first time."""
+    """Assign counters to the branches that were reached for the first time."""
     while _found:
         branch = _found.pop()
         if branch.hits is branch or branch in _known:  # interrupted, or reached by two threads
@@ -164,12 +184,12 @@ def _take_in() -> None:
 
 
 def _grouped() -> int:
-    """Number of reached branches that are in groups."""
+    """Return the number of reached branches that are already in groups."""
     return _groups[-1].first + len(_groups[-1].idle) if _groups else 0
 
 
 def _room() -> memoryview:
-    """Counters for a new group: of the file that has most free ones."""
+    """Allocate counters for a new group from the file that has the most unassigned counters."""
     if not _start:
         return memoryview(bytearray(GROUP))
     file = max(_files.values(), key=lambda file: len(file) - _taken.get(file[0].number, 0))
@@ -181,7 +201,9 @@ def _room() -> memoryview:
 
 
 def _group(first: int, room: memoryview) -> _Group:
-    """The group of as many reached branches, from a place on, as there is room for."""
+    """Build a group of the reached branches from index `first` on, as many as there are counters
+    for.
+    """
     branches = _reached[first : first + len(room)]
 
     def function_of(code: types.CodeType) -> Any:
@@ -195,7 +217,10 @@ def _group(first: int, room: memoryview) -> _Group:
 
 @functools.cache
 def _codes(size: int) -> list[types.CodeType]:
-    """Code that clears, and code that reads, so many branches; texts stand in for them."""
+    """Compile one function that clears and one that reads `size` branches.
+
+    String constants are placeholders for the branches.
+    """
     hits = [f"'{number}'.hits" for number in range(size)]
     source = f"def clear(): {' = '.join(hits)} = 0\ndef read(): return {', '.join(hits)},"
     module = compile(source, __file__, "exec")

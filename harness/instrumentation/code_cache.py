@@ -1,10 +1,9 @@
-"""Compiled code that outlives a process, where Python itself leaves none.
+"""Caches bytecode between processes when Python itself cannot.
 
-Python writes bytecode beside each source, but not when it is told to write none
-(PYTHONDONTWRITEBYTECODE, as in many containers), or when the packages belong to somebody else. Each
-process would compile all that it imports then, which takes longer than anything else of its start.
-So it is kept in one folder of the user's, for all homes; what lies beside the sources is still
-read.
+Python writes bytecode next to each source file, unless PYTHONDONTWRITEBYTECODE is set (as in many
+containers) or the packages belong to another user. Every process would then compile all of its
+imports, which is the slowest part of its start-up. This module stores the bytecode in one folder
+per user, which all state directories share. Valid bytecode next to the sources is still read.
 """
 
 from __future__ import annotations
@@ -20,31 +19,34 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 UNUSED_S: Final = 30 * 86400.0
-"""What nobody read for so long is removed."""
+"""The seconds after which a cached file that has not been used is deleted."""
 INSTRUMENTED: Final = "instrumented"
-"""Name of the part of the folder for code that `patches` keeps."""
+"""The name of the subfolder that `patch_cache` uses."""
 METHODS: Final = "methods"
-"""Name of the part of the folder for code that `methods` keeps."""
+"""The name of the subfolder that `dataclass_cache` uses."""
 BRING: Final = "bring"
-"""Name of the folder of a pinned environment that has links to what the farm brings along."""
+"""The name of the folder, in a pinned environment, with links to the packages that the farm
+supplies.
+"""
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
-"""Bytes before the code: Python's magic number, flags, time and size of the source."""
+"""The size of a .pyc header: Python's magic number, flags, and the time and size of the source."""
 
 
 @functools.cache
 def folder() -> pathlib.Path | None:
-    """Folder of kept code; None where nothing can be written.
+    """Return the cache folder, or None if no candidate is writable.
 
-    `$PYTHONPYCACHEPREFIX`, `$XDG_CACHE_HOME/fuzzfarm` or `~/.cache/fuzzfarm`; else one of this
-    user's alone among the temporary files.
+    The candidates are `$PYTHONPYCACHEPREFIX`, `$XDG_CACHE_HOME/fuzzfarm` or `~/.cache/fuzzfarm`,
+    and finally a private folder of this user in the temporary directory.
     """
     if sys.pycache_prefix is not None:
         return pathlib.Path(sys.pycache_prefix)
     for place in _places():
         try:
             pathlib.Path(place).mkdir(0o700, parents=True, exist_ok=True)
-            status = os.lstat(place)  # code is loaded from there: nobody else may write it
+            # Code is loaded from here, so other users must not be able to write to it.
+            status = os.lstat(place)
         except OSError:
             continue
         if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(place, 7):
@@ -54,17 +56,17 @@ def folder() -> pathlib.Path | None:
 
 def _places() -> Iterator[str]:
     told = os.environ.get("XDG_CACHE_HOME", "")
-    usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises where there is no home
+    usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises without a home directory
     yield f"{told if pathlib.PurePath(told).is_absolute() else usual}/fuzzfarm"
-    import tempfile  # each process asks for the folder, and few get this far
+    import tempfile  # every process needs the folder, but few get this far
 
     yield f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"
 
 
 def keep(*, always: bool = False) -> None:
-    """Have later imports read and leave compiled code; to be called before any large one.
+    """Make later imports use the bytecode cache. Call this before any large import.
 
-    With `always`, new code goes to the farm's folder even if Python could write beside the sources.
+    With `always`, new bytecode goes to the cache even if Python could write next to the sources.
     """
     is_told, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
     if not is_told:
@@ -76,13 +78,16 @@ def keep(*, always: bool = False) -> None:
     machinery: Any = sys.modules[usual.__module__]
 
     def cache_from_source(path: str, *terms: Any, **named: Any) -> str:
-        """Path at which the import system reads and writes the code of a file; it stands in for
-        its own."""
-        if path.startswith(brought):  # or each environment would compile the farm and Hypothesis
+        """Return the path of a source file's bytecode.
+
+        This replaces the import system's own function.
+        """
+        # Follow the link, or each environment would compile the farm and Hypothesis again.
+        if path.startswith(brought):
             name, slash, rest = path.removeprefix(brought).partition("/")
-            with contextlib.suppress(OSError):  # it is no link
-                # This runs at each import of a brought module, and the result has to be a str.
-                place = os.readlink(brought + name)  # noqa: PTH115 - a Path costs time for nothing
+            with contextlib.suppress(OSError):  # it is not a link
+                # This runs on each import of a supplied module, and the result has to be a str.
+                place = os.readlink(brought + name)  # noqa: PTH115 - pathlib is slower
                 path = place + slash + rest
         if not is_told and _fits(beside := _beside(path), path):
             return beside
@@ -92,13 +97,13 @@ def keep(*, always: bool = False) -> None:
 
 
 def _python_keeps() -> bool:
-    """Whether Python may write beside the installed packages."""
+    """Return whether Python can write bytecode next to the installed packages."""
     packages = [path for path in sys.path if path.endswith("-packages")]
     return not sys.dont_write_bytecode and all(os.access(path, os.W_OK) for path in packages)
 
 
 def _beside(path: str) -> str:
-    """Where Python keeps the code of a source file if nobody tells it another place."""
+    """Return the default `__pycache__` path of a source file's bytecode."""
     head, name = os.path.split(path)
     level = f".opt-{sys.flags.optimize}" if sys.flags.optimize else ""
     tag = sys.implementation.cache_tag
@@ -106,9 +111,9 @@ def _beside(path: str) -> str:
 
 
 def _fits(kept: str, source: str) -> bool:
-    """Whether there is code of just this source."""
+    """Return whether the bytecode file `kept` exists and is up to date for this source file."""
     try:
-        # Asked for every module of the subject, before the first execution.
+        # This runs for every module of the subject, before the first execution.
         with open(kept, "rb", buffering=0) as file:  # noqa: PTH123 - pathlib is slower
             header = file.read(_HEADER)
         status = os.stat(source)  # noqa: PTH116 - pathlib is slower
@@ -116,14 +121,14 @@ def _fits(kept: str, source: str) -> bool:
         return False
     if header[:4] != importlib.util.MAGIC_NUMBER:
         return False
-    if header[4:8] != bytes(4):  # known by the hash of its source, which Python checks itself
+    if header[4:8] != bytes(4):  # a hash-based .pyc, which Python validates itself
         return True
     numbers = (int(status.st_mtime), status.st_size)
     return header[8:] == b"".join((number & 0xFFFFFFFF).to_bytes(4, "little") for number in numbers)
 
 
 def write(path: str | pathlib.Path, data: bytes) -> None:
-    """Keep a file, whole or not at all; where nothing can be written, nothing is kept."""
+    """Write a cache file atomically. Do nothing if it cannot be written."""
     draft = pathlib.Path(f"{path}.{os.urandom(8).hex()}")
     with contextlib.suppress(OSError):
         draft.parent.mkdir(parents=True, exist_ok=True)
@@ -132,13 +137,16 @@ def write(path: str | pathlib.Path, data: bytes) -> None:
 
 
 def used(path: pathlib.Path) -> None:
-    """Note that a kept file is of use still; at most once a day."""
+    """Refresh a cached file's modification time so that it is not pruned, at most once a day."""
     if time.time() - path.stat().st_mtime > _DAY_S:
         os.utime(path)
 
 
 def prune() -> None:
-    """Remove what nobody read for `UNUSED_S`; looks at most once a day."""
+    """Delete the cached files that have been unused for `UNUSED_S`.
+
+    This scans at most once a day.
+    """
     place = folder()
     if place is None:
         return
@@ -152,5 +160,5 @@ def prune() -> None:
             for path in (place / part).rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)
-    except OSError:  # another run does the same, or nothing can be written: no harm
+    except OSError:  # another run is pruning, or the folder is read-only; both are harmless
         return

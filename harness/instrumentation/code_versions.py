@@ -1,4 +1,6 @@
-"""Functions of the subject, and other code for them: instrumented in another way, or not at all."""
+"""Pairs the subject's functions with other versions of their code, instrumented differently or not
+at all.
+"""
 
 from __future__ import annotations
 
@@ -13,10 +15,11 @@ from fuzzfarm.harness.instrumentation.variants import Source, sources
 
 
 class Versions:
-    """The functions of the modules below `prefixes`, with the code that `read` has for them.
+    """The functions of the modules below `prefixes`, each with the alternative code that `read`
+    returns.
 
-    Only code that the farm made is exchanged. A function to which the subject has given code of its
-    own, as with `code.replace`, keeps that.
+    Only code that the farm compiled is exchanged. A function whose code the subject has replaced,
+    for example with `code.replace`, keeps that code.
     """
 
     def __init__(self, prefixes: tuple[str, ...], read: Callable[[Source], types.CodeType]) -> None:
@@ -24,7 +27,8 @@ class Versions:
         self._read = read
         self._done: set[str] = set()
         self.found: list[tuple[Any, types.CodeType, types.CodeType]] = []
-        """Each function with the code that it had when it was found, and with the other code."""
+        """Each function, with the code that it had when it was found and with its alternative
+        code."""
 
     def update(self) -> None:
         """Add the functions of the modules that were imported since the last call."""
@@ -41,7 +45,9 @@ class Versions:
         self._done.update(source.name for source in new)
 
     def _others(self, source: Source) -> dict[int, types.CodeType]:
-        """Map the address of each code object of a module to the other version of it."""
+        """Return the alternative version of each code object of a module, keyed by the original's
+        `id`.
+        """
         known = [*source.codes]
         try:
             whole = self._read(source)
@@ -58,7 +64,7 @@ class Versions:
 def all_functions() -> list[Any]:
     """Return all Python functions of this process."""
     was_frozen = gc.get_freeze_count() > 0
-    gc.unfreeze()  # frozen objects are not among the collector's
+    gc.unfreeze()  # `gc.get_objects` omits frozen objects
     functions = [one for one in gc.get_objects() if type(one) is types.FunctionType]
     if was_frozen:
         gc.freeze()

@@ -1,7 +1,9 @@
-"""Words of the subject's own code: what it compares with, looks up and matches.
+"""Builds a fuzzing dictionary from the words that the subject's code compares, looks up and
+matches.
 
-Read from the modules that were instrumented: constants of their code objects, literals of their
-regular expressions, keys and items of their tables. Nobody has to write a dictionary by hand.
+The words come from the instrumented modules: the constants of their code objects, the literals in
+their regular expressions, and the keys and items of their tables. A target therefore needs no
+hand-written dictionary.
 """
 
 from __future__ import annotations
@@ -18,16 +20,20 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 _parser: Any = importlib.import_module("re._parser")
-"""The only reader of patterns there is."""
+"""The private parser of `re`. Python has no public way to parse a pattern."""
 MAX_WORDS = 1500
-"""libFuzzer picks an entry at random: with many more the good ones are rare."""
+"""The maximum number of words. libFuzzer picks entries at random, so more would dilute the good
+ones.
+"""
 MAX_BYTES = 40
-"""Longer constants are messages."""
+"""The maximum length of a word. Longer constants are usually messages."""
 MAX_TABLE = 5000
-"""Items of the largest table that is read; longer ones are data."""
+"""The maximum number of items in a table that is read. Larger tables are usually data."""
 _MESSAGE = re.compile(r"\s\S+\s")
 _LIKE_A_PATTERN = re.compile(r"\\[bdswBDSW]|\(\?|\[\^|[^\\]\)[*+?]")
-"""What looks like a regular expression that is compiled elsewhere, as in a lexer's table."""
+"""A pattern for strings that look like a regular expression compiled elsewhere, as in a lexer's
+table.
+"""
 _TABLES = (dict, list, tuple, set, frozenset)
 _WRAPPERS: dict[type, str] = {
     staticmethod: "__func__",
@@ -39,7 +45,7 @@ _WRAPPERS: dict[type, str] = {
 
 
 def words_of(prefixes: Iterable[str]) -> tuple[bytes, ...]:
-    """Return the words of the imported modules with these prefixes, the shorter first."""
+    """Return the words of the imported modules with these prefixes, shortest first."""
     below = tuple(f"{prefix}." for prefix in prefixes)
     return best(words_in(name for name, _ in namespaces() if f"{name}.".startswith(below)))
 
@@ -65,7 +71,7 @@ def words_in(modules: Iterable[str]) -> set[bytes]:
 
 
 def best(words: Iterable[bytes]) -> tuple[bytes, ...]:
-    """Return as many of the words as are useful, the shorter first."""
+    """Return the `MAX_WORDS` shortest words, shortest first."""
     return tuple(sorted(words, key=lambda word: (len(word), word))[:MAX_WORDS])
 
 
@@ -77,7 +83,7 @@ def namespaces() -> Iterator[tuple[str, dict[str, Any]]]:
 
 
 def namespace_of(module: object) -> dict[str, Any]:
-    """Return the namespace of an entry of `sys.modules`, without waking a lazy module."""
+    """Return the namespace of an entry of `sys.modules`, without triggering a lazy import."""
     if not issubclass(type(module), types.ModuleType):
         return {}
     namespace: dict[str, Any] = vars(types.ModuleType)["__dict__"].__get__(module)
@@ -85,7 +91,7 @@ def namespace_of(module: object) -> dict[str, Any]:
 
 
 def file_of(namespace: dict[str, Any]) -> str:
-    """Return the file of the module with this namespace; empty if it has none."""
+    """Return the file of the module with this namespace, or "" if it has none."""
     path = namespace.get("__file__")
     return path if type(path) is str else ""
 
@@ -107,7 +113,7 @@ def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tup
 
 
 def to_dictionary(words: Iterable[bytes]) -> str:
-    """The words in libFuzzer's format."""
+    """Format the words as a libFuzzer dictionary."""
     return "".join(f'"{"".join(map(_escaped, word))}"\n' for word in words)
 
 
@@ -117,7 +123,7 @@ def _escaped(byte: int) -> str:
 
 
 def _word(value: object) -> bytes:
-    """The value as bytes if it may be a word of the language, or nothing."""
+    """Return the value as bytes if it could be a token of the input format, and otherwise b""."""
     if isinstance(value, str):
         if _MESSAGE.search(value) or (value.startswith("__") and value.endswith("__")):
             return b""
@@ -128,16 +134,19 @@ def _word(value: object) -> bytes:
 
 
 def _of_class(value: type, module: str) -> list[Mapping[str, Any]]:
-    """Return the namespace of a class if it is the module's own, without asking its metaclass."""
+    """Return a list with the class's namespace if this module defines the class, without calling
+    its metaclass.
+    """
     namespace = vars(type)["__dict__"].__get__(value)
     owner = namespace.get("__module__")
     return [namespace] if type(owner) is str and owner == module else []
 
 
 def _of_value(value: Any, module: str) -> Iterator[object]:
-    """Yield the words in one object of a module: a table, a pattern, a function.
+    """Yield the words in one object of a module, such as a table, a pattern or a function.
 
-    `isinstance` would ask a lazy proxy for its class, and a subclass may override any method.
+    This avoids `isinstance`, which would ask a lazy proxy for its class, and it calls only the
+    methods of built-in types, because a subclass may override any of them.
     """
     kind = type(value)
     if issubclass(kind, str):
@@ -148,7 +157,7 @@ def _of_value(value: Any, module: str) -> Iterator[object]:
     elif kind is re.Pattern:
         yield from _of_pattern(value.pattern, value.flags)
     elif kind is types.FunctionType:
-        # A test of Hypothesis keeps the function that it was made of.
+        # A Hypothesis test keeps the original function in `inner_test`.
         test = getattr(getattr(value, "hypothesis", None), "inner_test", value)
         if value.__module__ == module and type(test) is types.FunctionType:
             yield from _of_code(test.__code__)
@@ -170,7 +179,7 @@ def _of_table(value: Any, table: Any, module: str) -> Iterator[object]:
 
 
 def _of_code(code: types.CodeType) -> Iterator[object]:
-    """Constants of a function and of what is defined in it, its docstring left out."""
+    """Yield the string constants of a function and of its nested code, except the docstring."""
     for index, constant in enumerate(code.co_consts):
         if isinstance(constant, types.CodeType):
             yield from _of_code(constant)
@@ -181,20 +190,21 @@ def _of_code(code: types.CodeType) -> Iterator[object]:
 
 
 def _has_docstring(code: types.CodeType) -> bool:
-    """Whether the first constant, if it is a text, is a docstring or the name of a class."""
+    """Return whether the first constant, if it is a string, is a docstring or the name of a
+    class."""
     if not code.co_flags & inspect.CO_OPTIMIZED:  # the body of a class
         return True
     if sys.version_info >= (3, 14):
         return bool(code.co_flags & inspect.CO_HAS_DOCSTRING)
-    return not code.co_name.startswith("<")  # a comprehension keeps no place for one
+    return not code.co_name.startswith("<")  # a comprehension has no docstring slot
 
 
 @functools.lru_cache(maxsize=1024)
 def _of_pattern(pattern: str | bytes, flags: int) -> tuple[object, ...]:
-    """Runs of literal characters in a regular expression."""
+    """Return the runs of literal characters in a regular expression."""
     try:
         parsed = _parser.parse(pattern, flags)
-    except (re.error, OverflowError, RecursionError):  # it was compiled by other rules
+    except (re.error, OverflowError, RecursionError):  # it may be written for another regex engine
         return ()
     text = isinstance(pattern, bytes)
     runs = list(_runs(parsed))

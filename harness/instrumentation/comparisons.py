@@ -1,10 +1,10 @@
-"""When an engine is told what the subject compares.
+"""Decides in which executions the subject reports its comparisons to the engine.
 
-The operands become words for its mutations. To tell them takes up to half of all time, and they
-change little from one input to the next: so they are told in one stretch of executions, and a pause
-follows. Its length follows what they find: it shrinks while executions that tell them reach new
-branches more often than the others, and grows while they do not. All is counted in executions, so
-that a seed gives the same run.
+The engine uses the operands in its mutations. Reporting them takes up to half of all time, and they
+change little from one input to the next. They are therefore reported for one stretch of executions,
+followed by a pause. The pause shrinks while stretches with reporting reach new branches more often
+than the others, and grows otherwise. All intervals are counted in executions, so the same seed
+gives the same run.
 """
 
 from __future__ import annotations
@@ -16,35 +16,43 @@ from fuzzfarm.harness.instrumentation.code_versions import Versions
 from fuzzfarm.harness.instrumentation.variants import Source
 
 STRETCH: Final = 128
-"""Executions between two decisions."""
+"""The number of executions between two decisions."""
 EACH: Final = 8
-"""Stretches of the first pause."""
+"""The length of the first pause, in stretches."""
 LONGEST: Final = 48
-"""Stretches of the longest pause."""
+"""The length of the longest pause, in stretches."""
 
 
 class Pace:
-    """The decision for each stretch, from the new branches of those before it."""
+    """The schedule of comparison reporting, which adapts to the new branches found in earlier
+    stretches.
+    """
 
     def __init__(self) -> None:
         self._pause = EACH
         self._waited = 0
-        """Stretches of this pause that have begun; 0: comparisons are told."""
+        """The number of stretches of this pause that have started, or 0 while comparisons are
+        reported.
+        """
         self._unaided = 0
-        """New branches within this pause."""
+        """The number of new branches found during this pause."""
         self._usual: float | None = None
-        """New branches in a stretch of the last pause; None: there was no pause yet."""
+        """The average number of new branches per stretch in the last pause, or None before the
+        first pause.
+        """
 
     def tells(self, found: int) -> bool:
-        """Whether the next stretch tells comparisons, after one with `found` new branches."""
+        """Return whether the next stretch reports comparisons, given that the last one found
+        `found` new branches.
+        """
         if not self._waited:
-            if self._usual is not None:  # what the first stretch reaches, the seeds do
+            if self._usual is not None:  # the first stretch finds only what the seeds reach
                 pays = found > 2 * self._usual
                 self._pause = max(self._pause // 4, 1) if pays else min(2 * self._pause, LONGEST)
             self._waited, self._unaided = 1, 0
             return False
         self._unaided += found
-        # Behind a new branch are comparisons that were never told: a long pause ends for them.
+        # A new branch leads to comparisons that were never reported, so it ends a long pause early.
         if self._waited < min(self._pause, 2 * EACH if self._unaided else LONGEST):
             self._waited += 1
             return False
@@ -53,7 +61,10 @@ class Pace:
 
 
 class Compares:
-    """Switches the functions of the modules below `prefixes`, which tell comparisons at first."""
+    """A switch for comparison reporting in the modules below `prefixes`.
+
+    Reporting is initially on.
+    """
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
         self._versions = Versions(prefixes, Source.quiet)
@@ -62,23 +73,27 @@ class Compares:
         self._reached = 0
 
     def switch(self) -> None:
-        """Begin the next stretch."""
+        """Start the next stretch, and switch reporting on or off as the schedule decides."""
         before, self._reached = self._reached, branch_counts.reached()
         self.tell(self._pace.tells(self._reached - before))
 
     def tell(self, tells: bool) -> None:
-        """Have calls that begin from now on tell their comparisons, or not."""
+        """Switch comparison reporting on or off for function calls that start from now on."""
         if tells == self._tells or not self.prepare():
             return
         self._tells = tells
         for function, full, quiet in self._versions.found:
-            if function.__code__ is (quiet if tells else full):  # or the subject has replaced it
+            # Unless the subject has replaced it.
+            if function.__code__ is (quiet if tells else full):
                 function.__code__ = full if tells else quiet
 
     def prepare(self) -> bool:
-        """Load the other code, which may take seconds; returns whether it is there."""
+        """Load the code without comparison hooks, which may take seconds.
+
+        Return whether that succeeded.
+        """
         try:
             self._versions.update()
-        except MemoryError:  # the subject holds all that it may have
+        except MemoryError:  # the subject has used up the memory limit
             return False
         return True

@@ -1,7 +1,7 @@
-"""Compiled methods of dataclasses, kept in the folder of `bytecode`.
+"""Caches the compiled methods of dataclasses in the folder of `code_cache`.
 
-`dataclasses` writes the source of each method and compiles it whenever a class is defined, so no
-bytecode of a module has it. That is a quarter of the time that the farm's imports take.
+`dataclasses` generates and compiles the source of each method whenever a class is defined, so the
+methods are in no module's bytecode. That takes a quarter of the farm's import time.
 """
 
 from __future__ import annotations
@@ -20,19 +20,25 @@ from fuzzfarm.harness.instrumentation import code_cache
 
 
 def keep() -> None:
-    """Have dataclasses that are defined from now on use kept code."""
+    """Make dataclasses that are defined from now on use the cache."""
     if code_cache.folder() is not None:
         vars(dataclasses)["exec"] = _execute
 
 
 def _execute(source: Any, *namespaces: Any) -> None:
-    """Stand-in for `exec` within the module `dataclasses`."""
+    """Execute a source text from the cache.
+
+    This replaces `exec` inside the module `dataclasses`.
+    """
     exec(compiled(source) if isinstance(source, str) else source, *namespaces)
 
 
 @functools.lru_cache(maxsize=1024)
 def compiled(source: str) -> types.CodeType:
-    """Code of a source text. Its file has the text, too: two texts may share a name."""
+    """Return the code of a source text, from the cache if possible.
+
+    The cache file also stores the text, because the checksums of two texts may collide.
+    """
     key = (importlib.util.MAGIC_NUMBER, sys.flags.optimize, source)
     path = f"{code_cache.folder()}/{code_cache.METHODS}/{zlib.crc32(ascii(key).encode()):08x}"
     with (

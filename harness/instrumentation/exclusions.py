@@ -1,7 +1,8 @@
 """The modules and functions that a job runs without instrumentation.
 
-An exclusion is a module's name, or `module:qualified.name` for a function with all that is defined
-in it. The supervisor finds them (see `runs/diagnosis_queue.py`) and puts them into the job's spec.
+An exclusion is a module's name, or `module:qualified.name` for a function and everything defined in
+it. The supervisor finds the exclusions (see `runs/diagnosis_queue.py`) and puts them into the job's
+specification.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ _listing_fd: int | None = None
 
 def configure(names: Iterable[str], folder: str) -> None:
     """Exclude these names from now on. The listing, if any, is written to `folder`."""
-    global _listing_fd  # noqa: PLW0603 - imports, and so their exclusions, belong to the process
+    global _listing_fd  # noqa: PLW0603 - imports, and so exclusions, are per process
     _names.update(names)
     if EVERYTHING in _names and _listing_fd is None:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
@@ -43,7 +44,9 @@ def functions_in(module: str) -> set[str]:
 
 
 def list_module(module: str, code: types.CodeType) -> None:
-    """Add a module to the listing: its file, and for each function the one that contains it."""
+    """Add a module to the listing, with its file and the enclosing function or module of each
+    function.
+    """
     if _listing_fd is None:
         return
     parents = {module: ""}
@@ -69,7 +72,9 @@ def functions_of(code: types.CodeType) -> Iterator[types.CodeType]:
 def replaced(
     code: types.CodeType, replace: Callable[[types.CodeType], types.CodeType | None]
 ) -> types.CodeType:
-    """Return the code with each nested code object exchanged for which `replace` has another."""
+    """Return the code with its nested code objects replaced by the results of `replace`, where
+    those are not None.
+    """
     constants = [
         replace(constant) or replaced(constant, replace)
         if type(constant) is types.CodeType
@@ -80,7 +85,8 @@ def replaced(
 
 
 def restored(patched: types.CodeType, plain: types.CodeType, names: set[str]) -> types.CodeType:
-    """Return the patched code of a module, in which the named functions are plain again."""
+    """Return the patched code of a module, with the named functions restored to their plain
+    code."""
     plain_of = {id(one): other for one, other in pairs(patched, plain)}
     return replaced(
         patched, lambda one: plain_of.get(id(one)) if one.co_qualname in names else None

@@ -1,7 +1,8 @@
 """Instruments the modules of a subject when they are imported.
 
-`atheris.instrument_imports` works on whole top-level packages, which would instrument the farm's
-own `targets` together with a reference subject; these finders go by module prefix or by file.
+`atheris.instrument_imports` works on whole top-level packages, so it would instrument all of the
+farm's `targets` together with a reference subject. These finders select by module prefix or by
+file.
 """
 
 from __future__ import annotations
@@ -22,18 +23,20 @@ from fuzzfarm.targets.support.unpatched import unpatched
 COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
 FOREIGN: Final = "such code is loaded without its source or by another import hook"
 Rewrite = Callable[[bytes, str], ast.Module]
-"""Function from source and path to what is compiled in its place."""
+"""A function that takes a module's source and path, and returns the syntax tree to compile
+instead."""
 
 
 def source_of(name: str, path: str, rewrite: Rewrite | None) -> Source:
-    """Return the description of the module in a source file."""
+    """Return the `Source` of the module in a source file."""
     usual = importlib.machinery.SourceFileLoader(name, path)
 
     def plain() -> types.CodeType:
         return usual.get_code(name) or rewritten()
 
     def rewritten() -> types.CodeType:
-        # Python's own bytecode may be a second old, and `patches` would keep it for ever.
+        # Compile the source. Python's .pyc may be a second out of date, and `patch_cache` would
+        # keep the stale code for ever.
         source = usual.get_data(path)
         tree = source if rewrite is None else rewrite(source, path)
         return compile(tree, path, "exec", dont_inherit=True)
@@ -62,7 +65,7 @@ class Loader(importlib.machinery.SourceFileLoader):
 
 
 class Finder:
-    """Finds the modules named by `prefixes`, and all below them, for instrumentation."""
+    """An import finder that instruments the modules named by `prefixes` and their submodules."""
 
     def __init__(
         self, prefixes: Sequence[str], rewrite: Rewrite | None = None, hooks: Hooks = CALLS
@@ -73,7 +76,7 @@ class Finder:
         self._searching: set[str] = set()
 
     def covers(self, name: str) -> bool:
-        """Return whether a module is named by the prefixes."""
+        """Return whether a module is one of the prefixes or lies below one."""
         return any(name == prefix or name.startswith(prefix + ".") for prefix in self.prefixes)
 
     def wants(self, name: str, _path: str) -> bool:
@@ -83,7 +86,9 @@ class Finder:
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: types.ModuleType | None = None
     ) -> importlib.machinery.ModuleSpec | None:
-        """Return the spec with a patching loader; None for other modules and without source."""
+        """Return a spec with an instrumenting loader, or None for other modules and those without
+        source.
+        """
         if not self.covers(fullname):
             return None
         spec = importlib.machinery.PathFinder.find_spec(fullname, path, target)
@@ -121,7 +126,9 @@ class Finder:
 
 
 class ProjectFinder(Finder):
-    """Finds the modules below `prefixes`, and those whose file `is_own`, through any finder."""
+    """A finder that instruments modules below `prefixes` or accepted by `is_own`, whichever other
+    finder locates them.
+    """
 
     def __init__(
         self,
@@ -145,12 +152,16 @@ class ProjectFinder(Finder):
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: types.ModuleType | None = None
     ) -> importlib.machinery.ModuleSpec | None:
-        """Return the spec with a patching loader; None for other modules and without source."""
+        """Return a spec with an instrumenting loader, or None for other modules and those without
+        source.
+        """
         return self._patching(self._ask_others(fullname, path, target))
 
 
 def report_without_source(name: str, path: str) -> None:
-    """Report a module of the subject whose code is out of reach."""
+    """Report a module of the subject that cannot be instrumented because its source is not
+    available.
+    """
     is_compiled = not path or path.endswith(tuple(importlib.machinery.EXTENSION_SUFFIXES))
     omissions.report("module", [name], COMPILED if is_compiled else FOREIGN)
 
@@ -185,7 +196,7 @@ def install_project(
 
     def execute(code: types.CodeType, namespace: dict[str, Any]) -> None:
         name, path = namespace["__name__"], code.co_filename
-        # Thousands of tests without Hypothesis would cost time for nothing.
+        # Instrumenting thousands of tests that do not use Hypothesis would waste time.
         if finder.wants(name, path) and (_uses_hypothesis(code) or not is_test(name, path)):
             source = Source(name, path, lambda: code, lambda: code, (rewriting.__file__,))
             late_imports.observed(lambda: exec(source.instrument(hooks), namespace))()
@@ -203,9 +214,9 @@ def _uses_hypothesis(code: types.CodeType) -> bool:
 
 
 def install(prefixes: Sequence[str], rewrite: Rewrite | None = None, hooks: Hooks = CALLS) -> None:
-    """Instrument these modules when they are imported; `preloaded` handles those that already are.
+    """Instrument these modules when they are imported. `preloaded` handles those already imported.
 
-    `hooks` says what they report.
+    `hooks` selects how the instrumented code reports branches and comparisons.
     """
     if not any(type(other) is Finder and other.prefixes == tuple(prefixes) for other in finders()):
         sys.meta_path.insert(0, Finder(prefixes, rewrite, hooks))

@@ -16,7 +16,7 @@ from fuzzfarm.harness.instrumentation import exclusions
 REASON: Final = "numba compiles such code from its bytecode, so it runs without coverage"
 _PACKAGE: Final = "numba"
 _MARKS: Final = (b"numba", b"njit")
-"""A source that has neither word is not parsed."""
+"""The words that suggest numba. A source file that has neither is not parsed."""
 
 
 def compiled_functions(path: str, plain: Callable[[], types.CodeType]) -> set[str]:

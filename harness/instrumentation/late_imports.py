@@ -1,7 +1,7 @@
-"""Lets a module that is imported during an execution count as if it had been imported at once.
+"""Treats a module that is imported during an execution as if it had been imported at start-up.
 
-Its words join the vocabulary. The branches that its top level takes are not credited to the input
-that happened to import it.
+The module's words are added to the dictionary. The branches that its top level takes are not
+credited to the input that happened to import it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,9 @@ def have_begun() -> bool:
 
 
 def observed(execute: Function) -> Function:
-    """Return the function to call in place of one that runs the top level of a module."""
+    """Wrap a function that runs a module's top level, so that a late import adds words but no
+    coverage.
+    """
     learn = _learn
     if learn is None:
         return execute
@@ -43,7 +45,7 @@ def observed(execute: Function) -> Function:
             execute(*arguments)
         finally:
             _depth -= 1
-        # A failing import is not undone: its branches are those of a failing execution.
+        # The coverage of a failing import stays, because it belongs to a failing execution.
         if not _depth:
             with contextlib.suppress(RecursionError, MemoryError):  # the import itself succeeded
                 learn()

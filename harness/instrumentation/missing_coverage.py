@@ -11,9 +11,10 @@ _NATIVE = tuple(importlib.machinery.EXTENSION_SUFFIXES)
 
 
 def expects_coverage(instrument: tuple[str, ...]) -> bool:
-    """Return whether the subject with these module prefixes has to show branches.
+    """Return whether the subject with these module prefixes should produce branch coverage.
 
-    It does not if it names no module, or if its code is compiled or was left uninstrumented.
+    No coverage is expected if the subject names no module, or if its code is native or was left
+    uninstrumented.
     """
     prefixes = tuple(f"{name}." for name in instrument)
     modules = [it for name, it in list(sys.modules.items()) if f"{name}.".startswith(prefixes)]

@@ -23,7 +23,7 @@ def report(names: Sequence[str], *, alternatives: bool) -> None:
 
 
 def _fix(name: str) -> str | None:
-    """Return how to correct a name; None if a module has it."""
+    """Return advice on correcting a module name, or None if the module exists."""
     if name in sys.modules:
         return None
     parent = ""
@@ -41,7 +41,7 @@ def _fix(name: str) -> str | None:
 
 
 def _folders(name: str, folders: list[str] | None) -> list[str] | None:
-    """Return the folders of a module's submodules; None if there is no such module."""
+    """Return the search path for a module's submodules, or None if there is no such module."""
     for finder in sys.meta_path:
         try:
             if name in sys.modules:

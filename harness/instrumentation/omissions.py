@@ -1,4 +1,6 @@
-"""Reports what a worker does not run or does not instrument, so that the summary can name it."""
+"""Reports the tests that a worker does not run and the code that it does not instrument, for the
+summary.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,8 @@ _reported: Final[list[LeftOut]] = []
 
 
 def connect(channel: Channel) -> None:
-    """Send all omissions to this job, including those of the process that it was forked from."""
+    """Send all omissions on this channel, including those reported before this process was
+    forked."""
     global _channel  # noqa: PLW0603 - a process works for one job at a time
     _channel = channel
     for message in _reported:

@@ -1,9 +1,9 @@
-"""Keeps bytecode that atheris has patched, in the folder of `bytecode`, by what the source says.
+"""Caches the bytecode that atheris has patched, in the folder of `code_cache`.
 
-To patch a large package takes seconds, and each worker would do it again. The name of a file is
-made of the source's content, so that a new home, clone or environment finds it. Two things in
-patched code belong to one process alone, and have a stand-in in the file: the module `atheris`, and
-the numbers that it gave to branches and comparisons.
+Patching a large package takes seconds, and each worker would repeat it. A cache file is named by a
+hash of the source, so a new state directory, clone or environment finds it too. Two things in
+patched code are specific to one process and are stored as placeholders: the module `atheris`, and
+the numbers that it assigned to branches and comparisons.
 """
 
 from __future__ import annotations
@@ -26,18 +26,21 @@ from fuzzfarm.harness.instrumentation.branch_counts import branches_of
 _MODULE: Final = "\0the module atheris\0"
 _FIRST: Final = 0x5A17_F02D_CAFE << 64
 _MOST: Final = 1 << 32
-"""Numbers of so many places begin here, where no code has any of its own."""
+"""The size of the range of placeholder numbers that starts at `_FIRST`, where no real constant
+lies.
+"""
 
 Compile = Callable[[], types.CodeType]
 
 
 class Hooks(NamedTuple):
-    """What patched code tells, and how."""
+    """The options for how patched code reports branches and comparisons."""
 
     counts: bool
-    """Whether its branches count themselves (see `counts`), instead of calling atheris."""
+    """Whether branches increment inline counters (see `branch_counts`) instead of calling
+    atheris."""
     compares: bool
-    """Whether comparisons are told."""
+    """Whether comparisons are reported."""
 
 
 CALLS: Final = Hooks(counts=False, compares=True)
@@ -47,9 +50,10 @@ COUNTS: Final = Hooks(counts=True, compares=True)
 def code_of(
     path: str, compile_: Compile, makers: Iterable[str], hooks: Hooks = CALLS
 ) -> types.CodeType:
-    """The patched code of a source file: the kept one, or what `compile_` gives, patched and kept.
+    """Return the patched code of a source file from the cache. On a miss, patch and cache the
+    result of `compile_`.
 
-    `makers` are files whose code has a say in what becomes of the source.
+    `makers` are the files of any code that transforms the source. They are part of the cache key.
     """
     kept = _place(path, tuple(makers), hooks)
     if kept is not None:
@@ -64,7 +68,7 @@ def code_of(
 
 
 def uncached(code: types.CodeType, hooks: Hooks) -> types.CodeType:
-    """Return the patched code of a module, without keeping it."""
+    """Return the patched code of a module, without caching it."""
     return _settled(_patched(code, hooks), code.co_filename)
 
 
@@ -83,7 +87,10 @@ def renamed(code: types.CodeType, path: str) -> types.CodeType:
 
 
 def _place(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | None:
-    """Where the code is kept. Code that others had a say in may know the path of its source."""
+    """Return the path of the cache file, or None if there is no cache.
+
+    With `makers`, the key includes the source's path, because transformed code may contain it.
+    """
     folder = code_cache.folder()
     if folder is None:
         return None
@@ -97,7 +104,9 @@ def _place(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | N
 
 @functools.cache
 def _digest(makers: tuple[str, ...]) -> bytes:
-    """Digest of all code that decides what is kept: it is made anew when any of it changes."""
+    """Return a digest of all code that determines the patched result, so that a change invalidates
+    the cache.
+    """
     from atheris import instrument_bytecode, version_dependent
 
     ours = (__file__, patcher.__file__)
@@ -109,7 +118,10 @@ def _digest(makers: tuple[str, ...]) -> bytes:
 
 
 def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:
-    """Patched by atheris, with stand-ins; its last constant is the number of counting branches."""
+    """Patch code with atheris, using placeholders.
+
+    The result's last constant is its number of inline counters.
+    """
     import atheris
 
     module: Any = atheris
@@ -125,7 +137,8 @@ def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:
 
 
 def _settled(code: types.CodeType, path: str) -> types.CodeType:
-    """Code with the path of this source, and the module and numbers of this process."""
+    """Return cached code with its source path set and its placeholders replaced for this
+    process."""
     import atheris
 
     module: Any = atheris
@@ -148,7 +161,9 @@ def _settled(code: types.CodeType, path: str) -> types.CodeType:
 
 
 def _with(code: types.CodeType, change: Callable[[Any], Any], path: str) -> types.CodeType:
-    """The code with other constants and of another file, and so all code within it."""
+    """Return the code, and all nested code, with `change` applied to each constant and `path` as
+    the file name.
+    """
     constants = [
         _with(constant, change, path) if type(constant) is types.CodeType else change(constant)
         for constant in code.co_consts

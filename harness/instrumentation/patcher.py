@@ -1,8 +1,8 @@
-"""Has atheris write bytecode in which branches count themselves, and makes it quicker at that.
+"""Makes atheris emit inline branch counters, and speeds up its patching.
 
-atheris takes a program apart and puts it together again, and knows what Python's versions differ
-in. This module replaces the instructions for a branch, and the few methods that take most of the
-time.
+atheris disassembles and reassembles the bytecode, and handles the differences between Python
+versions. This module replaces the instructions that it emits for a branch, and its few slowest
+methods.
 """
 
 from __future__ import annotations
@@ -19,34 +19,40 @@ from typing import Any, Final
 from fuzzfarm.harness.instrumentation.branch_counts import MORE
 
 BRANCH: Final = 0x5A17_B4A2_C4E5 << 64
-"""Number that stands in for the first branch of a file; no code has it of its own."""
+"""The placeholder constant for the first branch of a file. No real code contains this number."""
 IS_KNOWN: Final = sys.version_info < (3, 15)
-"""Whether the instructions of this Python are those that are written here."""
+"""Whether this module knows the bytecode instructions of the running Python version."""
 HOOK_STACK: Final = 12
-"""Places on the stack that are kept for a hook: twice what the call for a comparison adds."""
+"""The stack slots reserved for a hook: twice as many as the call for a comparison needs."""
 _ITEM: Final = ("BINARY_SUBSCR", None) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
-"""Instruction for `a[b]`, with its argument: since Python 3.14 an operator like others."""
+"""The instruction for `a[b]`, with its argument.
+
+Since Python 3.14 it is an ordinary binary operator.
+"""
 
 
 class _Ordered(dict[Any, None]):
-    """A set that is gone through in the order in which it was filled."""
+    """A set that iterates in insertion order."""
 
     def add(self, item: Any) -> None:
-        """Put it behind those that are there."""
+        """Add an item at the end."""
         self[item] = None
 
 
 @contextlib.contextmanager
 def own_ways(*, counts: bool) -> Iterator[Iterator[int]]:
-    """A context in which `atheris.patch_code` works our way; gives numbers for branches. `counts`:
-    they count themselves."""
+    """Within this context, make `atheris.patch_code` use our changes. Yield the iterator of branch
+    numbers.
+
+    With `counts`, branches increment inline counters.
+    """
     from atheris import instrument_bytecode
 
     places: Any = instrument_bytecode
     usual = places.Instruction, places.Instrumentor
     branches = itertools.count()
-    # It goes through a set of places in the order of their addresses, which differs each time, and
-    # so would the numbers of branches.
+    # atheris iterates over a set in address order, which differs between processes. Without an
+    # ordered set, the branch numbers would differ too.
     places.set = _Ordered
     if IS_KNOWN:
         places.Instruction = _quick_instruction()
@@ -60,24 +66,24 @@ def own_ways(*, counts: bool) -> Iterator[Iterator[int]]:
 
 @functools.cache
 def _quick_instruction() -> type:
-    """Class of an instruction that takes half the time."""
+    """Return a subclass of atheris's `Instruction` that halves the time for patching."""
     from atheris import instrument_bytecode, version_dependent
 
     caches = {
         number: version_dependent.cache_count(name)
         for name, number in dis.opmap.items()
-        if number < 256  # higher ones exist within the compiler only
+        if number < 256  # higher opcodes exist only inside the compiler
     }
 
     class Quick(instrument_bytecode.Instruction):  # type: ignore[misc]  # atheris has no types
-        """Instruction with its argument; two are equal when they are one."""
+        """An instruction with its argument, compared by identity."""
 
         __eq__ = object.__eq__
         __hash__ = object.__hash__
 
         @property
         def length(self) -> int:
-            """Number of units of bytecode that it takes."""
+            """The number of two-byte code units that the instruction takes."""
             argument = self.arg
             more = (argument.bit_length() - 1) // 8 if type(argument) is int and argument else 0
             length: int = 1 + caches[self.opcode] + more
@@ -85,22 +91,25 @@ def _quick_instruction() -> type:
 
         @property
         def size(self) -> int:
-            """Number of bytes that it takes."""
+            """The number of bytes that the instruction takes."""
             return 2 * self.length
 
         def expanded_instructions(self) -> tuple[()]:
-            """Nothing: atheris asks, and makes no use of them."""
+            """Return an empty tuple, because atheris asks for these instructions but never uses
+            them.
+            """
             return ()
 
     return Quick
 
 
 def _counting(branches: Iterator[int]) -> type:
-    """Class of what patches code so that each branch counts itself."""
+    """Return a subclass of atheris's `Instrumentor` that emits an inline counter for each
+    branch."""
     from atheris import instrument_bytecode
 
     class Counting(instrument_bytecode.Instrumentor):  # type: ignore[misc]  # atheris has no types
-        """Patches one code object."""
+        """The patcher of one code object."""
 
         def __init__(self, code: types.CodeType) -> None:
             super().__init__(code)
@@ -108,7 +117,7 @@ def _counting(branches: Iterator[int]) -> type:
             self.consts.append(MORE)
 
         def _generate_trace_branch_invocation(self, place: Any) -> list[Any]:
-            """Instructions for `branch.hits = MORE[branch.hits]`."""
+            """Return the instructions for `branch.hits = MORE[branch.hits]`."""
             self.consts.append(BRANCH + next(branches))
             branch = ("LOAD_CONST", len(self.consts) - 1)
             steps = [
@@ -118,8 +127,11 @@ def _counting(branches: Iterator[int]) -> type:
             return [instrument_bytecode._generate_instruction(*step, place) for step in steps]
 
         def to_code(self) -> types.CodeType:
-            """The patched code, with no more stack than it needs. atheris adds up all that is ever
-            pushed, and Python asks the kernel for memory whenever frames outgrow 16 KiB."""
+            """Return the patched code, with a stack no larger than it needs.
+
+            atheris adds up everything that is ever pushed, and Python asks the kernel for memory
+            whenever its frames outgrow 16 KiB.
+            """
             code: types.CodeType = super().to_code()
             return code.replace(co_stacksize=self._code.co_stacksize + HOOK_STACK)
 

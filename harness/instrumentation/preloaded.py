@@ -1,7 +1,7 @@
-"""Instruments modules of the subject that were imported before the farm could intercept that.
+"""Instruments modules of the subject that were imported before the import hook was installed.
 
-Their functions get other code in place. A second import would make second classes, and whoever
-had imported the module before would keep calling the first.
+The code of their functions is replaced in place. Importing them again would create duplicate
+classes, and earlier importers would keep using the old ones.
 """
 
 from __future__ import annotations
@@ -31,12 +31,14 @@ _MACHINERY: Final = Finder(("__main__", "atheris", "fuzzfarm.harness", "importli
 Handler = Callable[[int, types.FrameType | None], None]
 
 _shared: Final[list[tuple[Any, types.CodeType]]] = []
-"""Instrumented functions of the standard library, each with its plain code."""
+"""The instrumented functions of the standard library, each with its plain code."""
 _seen: Final[set[str]] = set()
 
 
 def instrument_all() -> None:
-    """Instrument the subject's modules that no finder has, and report those that stay plain."""
+    """Instrument the subject's modules that the finders missed, and report those that cannot be
+    instrumented.
+    """
     missed = [(finder, *one) for finder in import_hook.finders() for one in _missed(finder)]
     if not missed:
         return
@@ -49,7 +51,9 @@ def instrument_all() -> None:
 
 
 def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
-    """Yield the name, path and namespace of each such module that has a source file."""
+    """Yield the name, path and namespace of each module with source that was imported without this
+    finder.
+    """
     is_project = isinstance(finder, ProjectFinder)
     for name, namespace in code_words.namespaces():
         if name in sources or name in _seen or not (is_project or finder.covers(name)):
@@ -79,7 +83,7 @@ def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> N
     except (OSError, SyntaxError, ValueError):  # it is in an archive, or not written in Python
         import_hook.report_without_source(name, path)
         return
-    # Code objects are equal if their content is, so code that anybody has changed stays as it is.
+    # Code objects compare by content, so code that was modified has no match and is left alone.
     patched = dict(exclusions.pairs(plain, source.instrument(finder.hooks)))
     places = {(code.co_qualname, code.co_firstlineno) for code in patched}
     changed = []

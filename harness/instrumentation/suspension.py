@@ -1,8 +1,8 @@
-"""Takes instrumentation off for a while, so that what is timed is the subject's own time.
+"""Temporarily removes instrumentation, so that timing measures only the subject's own work.
 
-Instrumented Python is several times as slow, and hides the time that C code takes beside it: a
-search that starts over at each word looks linear for long. Every function is given the code that
-it has without instrumentation, and its own one back.
+Instrumented Python is several times slower, which hides the time spent in C code. A quadratic
+search that restarts at each word then looks linear up to large sizes. Every function gets its
+uninstrumented code for the measurement, and its own code back afterwards.
 """
 
 from __future__ import annotations
@@ -14,14 +14,17 @@ from fuzzfarm.harness.instrumentation.code_versions import Versions
 
 
 class Bare:
-    """Functions of the instrumented modules below `prefixes`, looked up when first needed."""
+    """A switch that removes instrumentation from the modules below `prefixes`.
+
+    It finds their functions on first use.
+    """
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
         self._versions = Versions(prefixes, lambda source: source.plain())
 
     @contextlib.contextmanager
     def __call__(self) -> Iterator[None]:
-        """A context in which no coverage is collected."""
+        """Return a context in which no coverage is collected."""
         self._versions.update()
         before = [(function, function.__code__) for function, _, _ in self._versions.found]
         for function, _, bare in self._versions.found:

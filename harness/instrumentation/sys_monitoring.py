@@ -1,7 +1,7 @@
-"""Follows the branches of a subject by `sys.monitoring`, where atheris is not to be had.
+"""Traces a subject's branches with `sys.monitoring` when atheris is not available.
 
-Only code objects that were given to `watched` cost anything; the rest of the process runs as fast
-as ever. Needs Python 3.12.
+Only the code objects passed to `watched` slow down, and the rest of the process runs at full speed.
+This needs Python 3.12 or later.
 """
 
 from __future__ import annotations
@@ -16,26 +16,29 @@ from fuzzfarm.targets.support.errors import MissingError
 
 _NAME: Final = "fuzzfarm.branches"
 _FREE: Final = (3, 4, 5, 2)
-"""Numbers of tools that no tool of the standard library claims, and a profiler's."""
+"""The tool IDs to try: those that the standard library does not reserve, and then the
+profiler's."""
 _watched: list[types.CodeType] = []
-"""They stay alive: they are known by their addresses."""
+"""The watched code objects. They are kept alive because `_numbers` identifies them by address."""
 _numbers: dict[int, int] = {}
-"""Address of a code object → its number, which is the same in each process."""
+"""The number of each code object, keyed by its address. The number is the same in each process."""
 
 
 @functools.cache
 def has_atheris() -> bool:
-    """Whether it can be imported here."""
+    """Return whether atheris can be imported."""
     try:
-        import atheris  # noqa: F401 - that it can be is all that is asked
+        import atheris  # noqa: F401 - only tests the import
     except ImportError:
         return False
     return True
 
 
 def watched(code: types.CodeType) -> types.CodeType:
-    """Copy of the code, with all that it defines, whose branches are told to `follow` from now
-    on."""
+    """Enable branch events for the code and all nested code, and return it.
+
+    `follow` receives the events.
+    """
     monitoring, tool, events = _monitoring()
     waiting = [code]
     while waiting:
@@ -48,7 +51,7 @@ def watched(code: types.CodeType) -> types.CodeType:
 
 
 def follow(took: Callable[[int], object]) -> None:
-    """Have `took` called with a number for each branch that is taken, and each function begun."""
+    """Call `took` with an identifying number for each branch taken and each function entered."""
     monitoring, tool, (begun, *branches) = _monitoring()
 
     def branched(code: types.CodeType, offset: int, to: int) -> None:
@@ -60,9 +63,9 @@ def follow(took: Callable[[int], object]) -> None:
 
 
 def _monitoring() -> tuple[Any, int, tuple[int, ...]]:
-    """The interpreter's module, our number in it, and the events: a function begins, branches.
+    """Return `sys.monitoring`, our tool ID, and the events for function entry and for branches.
 
-    MissingError where the interpreter is too old.
+    Raise MissingError if the interpreter is too old.
     """
     monitoring: Any = getattr(sys, "monitoring", None)
     if monitoring is None:
@@ -74,7 +77,7 @@ def _monitoring() -> tuple[Any, int, tuple[int, ...]]:
     if _NAME not in names:
         monitoring.use_tool_id(_FREE[names.index(None)], _NAME)
         names = [monitoring.get_tool(number) for number in _FREE]
-    # Since 3.14, there are two in place of one.
+    # Python 3.14 replaces the BRANCH event with two events.
     found = ("BRANCH_LEFT", "BRANCH_RIGHT") if hasattr(events, "BRANCH_LEFT") else ("BRANCH",)
     branches = [getattr(events, name) for name in found]
     return monitoring, _FREE[names.index(_NAME)], (events.PY_START, *branches)

@@ -12,15 +12,15 @@ from fuzzfarm.targets.support.unpatched import unpatched
 
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
 _PATCHED: Final = "__ATHERIS_INSTRUMENTED__"
-"""The constant by which atheris recognizes code that it must leave alone."""
+"""The constant by which atheris recognizes code that it must not patch."""
 Compile = Callable[[], types.CodeType]
 
 
 class Source:
     """A module of the subject, with the functions that compile it.
 
-    `plain` compiles it as Python would, and `rewritten` as the engine wants it. `makers` are the
-    files whose code decides what `rewritten` returns.
+    `plain` compiles the module as Python would, and `rewritten` compiles it with the engine's
+    source changes. `makers` are the files whose code determines the result of `rewritten`.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Source:
 
         try:
             code = patch_cache.uncached(exclusions.replaced(plain, hide), hooks)
-        except Exception:  # the same, for the code outside of functions
+        except Exception:  # as above, but for the code outside functions
             omissions.report("module", [self.name], UNPATCHABLE)
             return plain
         self._report(failing, UNPATCHABLE)

@@ -1,4 +1,4 @@
-"""How candidates of a reduction come to a child process: orders in binary, on its stdin."""
+"""The binary commands on a minimizer child's stdin, which carry batches of candidate inputs."""
 
 from __future__ import annotations
 
@@ -12,34 +12,50 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 
 HEADER = struct.Struct("<BBxxIQQ")
-"""Order, the verdict to stop at (0 or 1), number of candidates, bytes that follow, batch number."""
+"""The header of a command: its type, the verdict to stop at (0 or 1), the number of candidates, the
+size of the payload in bytes, and the batch number.
+"""
 WANT, TRY, TRY_APART, LEAVE = range(4)
-"""Orders: a JSON object says what is wanted; try in one process; each in a clean one; end the
-tester, for an order that is not its business."""
+"""The command types.
+
+- `WANT`: a JSON object specifies the failure to look for.
+- `TRY`: run all candidates in one process.
+- `TRY_APART`: run each candidate in a clean process.
+- `LEAVE`: end the tester process, because the next command is for its parent.
+"""
 CANCELLED = "cancelled"
-"""File of 8 bytes in the child's folder: batches below this number are not wanted any more."""
+"""The name of an 8-byte file in the child's folder.
+
+Batches with a number below the one in this file are cancelled.
+"""
 CAPACITY = 16 << 20
-"""Bytes of the largest batch."""
+"""The maximum size of a batch in bytes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Want:
-    """What is looked for, and how candidates run."""
+    """The failure that the minimizer looks for, and the settings for running candidates."""
 
     fingerprint: str = ""
-    """Name of the failure, as `name_of` gives it; empty: it passed."""
+    """The name of the failure, as `name_of` returns it. It is empty if the input passed."""
     limit_s: float = 1.0
-    """Seconds of CPU time, or of sleep, after which a candidate counts as a hang."""
+    """The seconds of CPU time, or of sleep, after which a candidate counts as a hang."""
     measure: bool = True
-    """Measure each execution, as a replay does; else none, which is many times as fast."""
+    """Whether to measure the resource use of each execution, as a replay does.
+
+    Measuring nothing is many times faster.
+    """
     splits: tuple[str, ...] = ()
-    """Texts by which persons told parts of the crash from the rest."""
+    """The texts by which users have split parts of the crash off into separate crashes."""
     by_kind: bool = False
-    """Whether all failures of one kind, such as `oracle` or `hang`, have one name."""
+    """Whether all failures of one kind, such as `oracle` or `hang`, get the same name."""
 
     def name_of(self, failure: Failure, own: tuple[str, ...]) -> str:
-        """The fingerprint, followed by the first of `splits` that is in its messages or functions;
-        `own` are the subject's packages."""
+        """Return the name by which a failure is compared with the wanted one.
+
+        The name is the fingerprint, followed by the first of `splits` that occurs in the failure's
+        messages or function names. `own` lists the subject's packages.
+        """
         if self.by_kind:
             return failure.kind
         mark = fingerprint(failure, own)
@@ -54,7 +70,7 @@ class Want:
 
 
 class Batch:
-    """Candidates in shared memory: their lengths, then their bytes."""
+    """A batch of candidates in shared memory: first all their lengths, then all their bytes."""
 
     def __init__(self, memory: mmap.mmap, header: tuple[int, ...]) -> None:
         self.order, self.until, self.count, self.size_bytes, self.number = header
@@ -63,20 +79,22 @@ class Batch:
         self._lengths = struct.unpack_from(f"<{self.count}I", memory) if stop else ()
 
     def candidates(self, start: int) -> Iterator[bytes]:
-        """Candidates from number `start` on."""
+        """Yield the candidates from index `start` on."""
         at = 4 * self.count + sum(self._lengths[:start])
         for length in self._lengths[start:]:
             yield self._memory[at : at + length]
             at += length
 
     def one(self, index: int) -> bytes:
-        """The candidate of this number."""
+        """Return the candidate at `index`."""
         return next(self.candidates(index))
 
 
 def read_into(place: memoryview, orders: int) -> memoryview | None:
-    """Fill `place` from a descriptor, unbuffered: another process reads what follows. None at the
-    end."""
+    """Fill a buffer from a file descriptor and return the buffer, or None at the end of the input.
+
+    The read is unbuffered, because another process may read the bytes that follow.
+    """
     at = 0
     while at < len(place):
         count = os.readv(orders, [place[at:]])

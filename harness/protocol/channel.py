@@ -1,4 +1,4 @@
-"""The pipe on which a child speaks to the supervisor."""
+"""The pipe on which a child process sends messages to the supervisor."""
 
 from __future__ import annotations
 
@@ -11,13 +11,19 @@ from typing import Final
 from fuzzfarm.harness.protocol.messages import Message, Ready, to_line
 
 _inodes: Final[dict[int, int]] = {}
-"""The inode of each channel's descriptor. A closed descriptor may be in use for another file."""
+"""The inode of each channel's descriptor.
+
+It detects a descriptor that was closed and then reused for another file.
+"""
 _is_connected = True
 
 
 def disconnect() -> None:
-    """Silence every channel in this process, which the code under test has forked."""
-    global _is_connected  # noqa: PLW0603 - it holds for the whole process
+    """Close every channel in this process.
+
+    Call this in a fork that the code under test has made.
+    """
+    global _is_connected  # noqa: PLW0603 - the state applies to the whole process
     _is_connected = False
     while _inodes:
         fd, inode = _inodes.popitem()
@@ -27,21 +33,29 @@ def disconnect() -> None:
 
 
 class Channel:
-    """Writes one message a line; stdout and stderr stay with the code under test."""
+    """The writing end of the pipe, with one message per line.
+
+    It leaves stdout and stderr to the code under test.
+    """
 
     def __init__(self, fd: int) -> None:
         self._fd = fd
         self.busy = False
-        """A line is being written: a signal handler must not write between its parts."""
+        """Whether a line is being written.
+
+        A signal handler must not send a message during that time.
+        """
         with contextlib.suppress(OSError):
             _inodes[fd] = posix.fstat(fd).st_ino
 
     def say_ready(self) -> None:
-        """The first execution begins now: whoever hears of it later can tell when that was."""
+        """Report that the first execution begins, with a timestamp in case the message is read
+        late.
+        """
         self.say(Ready(time.monotonic()))
 
     def say(self, message: Message) -> None:
-        """Send one message; a supervisor that is gone is no error, the child is about to end."""
+        """Send one message. If the supervisor has gone away, exit this process with code 0."""
         line = to_line(message)
         self.busy = True
         try:

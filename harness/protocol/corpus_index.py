@@ -1,7 +1,8 @@
-"""What one subject makes of each input of its corpus: an append-only file that all runs share.
+"""The per-subject corpus index: an append-only file with a verdict on each corpus input.
 
-A line is `<sha256> <verdict>`, and the last one about an input counts. The name alone claims an
-input that is still to be measured; in older homes, all lines are such.
+All runs share the file. A line is `<sha256> <verdict>`, and the last line about an input wins. A
+hash without a verdict claims an input that still has to be measured. In older state directories,
+all lines have that form.
 """
 
 from __future__ import annotations
@@ -13,33 +14,37 @@ from collections.abc import Mapping
 from typing import Final
 
 CLAIMED: Final = ""
-"""Not measured yet; no other subject may have it removed."""
+"""The verdict on an input that is not measured yet. No other subject may cause its removal."""
 REACHED: Final = "reached.json"
-"""The result of a measuring worker: the features of the needed inputs, and those of all."""
+"""The file in which a measuring worker stores the features of the needed inputs and of all
+inputs."""
 NEEDED: Final = "+"
-"""Reaches something that no smaller input reaches."""
+"""The verdict on an input that reaches coverage that no smaller input reaches."""
 IDLE: Final = "-"
-"""Reaches nothing that others do not reach as well."""
+"""The verdict on an input that reaches only coverage that other inputs reach too."""
 SPENT: Final = "!"
-"""Set aside, and tried again only now and then: it fails after it reached something, or what it
-reaches cannot be told, because nothing of the subject is instrumented."""
+"""The verdict on an input that is excluded and only occasionally retried.
+
+Either the input fails after reaching new coverage, or its coverage is unknown because no code of
+the subject is instrumented.
+"""
 
 _LINE: Final = re.compile(r"^([0-9a-f]{64}) ?([-+!]?)$", re.MULTILINE)
 
 
 class Ledger:
-    """The file at `path`, which need not exist."""
+    """A reader and writer of the corpus index at `path`. The file does not have to exist."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self._path = path
         self._inode = self._read_bytes = 0
         self.lines = 0
-        """Lines read so far, of the file as it is now."""
+        """The number of lines read so far from the current version of the file."""
         self.verdicts: dict[str, str] = {}
-        """The verdict on each input, as of the last `news`."""
+        """The verdict on each input, as of the last call of `news`."""
 
     def news(self) -> dict[str, str]:
-        """What was written since the last call, by whatever process."""
+        """Return the verdicts that any process has appended since the last call, by SHA-256."""
         try:
             file = self._path.open("rb")
         except FileNotFoundError:
@@ -53,7 +58,7 @@ class Ledger:
                 return {}
             file.seek(self._read_bytes)
             text = file.read()
-        whole = text[: text.rfind(b"\n") + 1]  # the rest is being written just now
+        whole = text[: text.rfind(b"\n") + 1]  # another process is still writing the rest
         self._read_bytes += len(whole)
         found = _LINE.findall(whole.decode("ascii", "replace"))
         self.lines += len(found)
@@ -62,12 +67,15 @@ class Ledger:
         return told
 
     def write(self, verdicts: Mapping[str, str]) -> None:
-        """Append verdicts, by sha256. What a full disk cuts off costs its own line only."""
+        """Append verdicts, keyed by SHA-256.
+
+        If a full disk truncates a line, only that line is lost.
+        """
         if verdicts:
             with self._path.open("ab") as file:
                 file.write(b"\n" + lines_of(verdicts))
 
 
 def lines_of(verdicts: Mapping[str, str]) -> bytes:
-    """Verdicts by sha256 as the lines of a ledger."""
+    """Format verdicts, keyed by SHA-256, as lines of the corpus index."""
     return "".join(f"{name} {verdict}\n" for name, verdict in verdicts.items()).encode("ascii")

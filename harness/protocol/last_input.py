@@ -1,7 +1,8 @@
-"""The input being executed, in a memory-mapped file: it outlives any death of the process.
+"""Keeps the input being executed in a memory-mapped file, which survives a process crash.
 
-Layout: 8 bytes length, 8 bytes executions that began (both little endian), room for the longest
-input. The child writes all of it before each execution; the supervisor reads after the child died.
+The file has 8 bytes for the input's length, 8 bytes for the number of executions started (both
+little endian), and space for the longest input. The child updates the file before each execution.
+The supervisor reads it after the child has died.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ COUNT_AT = 8
 HEADER_BYTES = 16
 NAME = "last-input"
 REPLACED = 71
-"""Exit code with which a worker asks to be replaced, after it has called `forget`."""
+"""The exit code with which a worker asks to be replaced, after it has called `forget`."""
 
 
 def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
-    """A shared mapping of a new file that holds one input of up to `capacity_bytes`."""
+    """Create the file for an input of up to `capacity_bytes`, and return a shared mapping of it."""
     with (folder / NAME).open("w+b") as file:
         size_bytes = HEADER_BYTES + capacity_bytes
         file.truncate(size_bytes)
@@ -26,19 +27,19 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
 
 
 def attach(folder: pathlib.Path) -> mmap.mmap:
-    """Return a further mapping of the file that `create` made."""
+    """Return an additional, read-only mapping of the file that `create` made."""
     with (folder / NAME).open("rb") as file:
         return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
 
 
 def of(memory: mmap.mmap) -> bytes | None:
-    """Return the input in a mapping; None if no execution has begun."""
+    """Return the input in a mapping, or None if no execution has started."""
     size = int.from_bytes(memory[:COUNT_AT], "little") - 1
     return memory[HEADER_BYTES : HEADER_BYTES + size] if size >= 0 else None
 
 
 def forget(folder: pathlib.Path) -> None:
-    """Record that no input is running, so that none is blamed for the end of the process."""
+    """Record that no input is running, so that no input is blamed when the process exits."""
     with (folder / NAME).open("r+b") as file:
         file.write(bytes(COUNT_AT))
 
@@ -50,7 +51,7 @@ def write(memory: mmap.mmap, data: bytes) -> None:
 
 
 def read(folder: pathlib.Path) -> bytes | None:
-    """The last input; None when no execution ever began."""
+    """Return the last input that was executed, or None if no execution has started."""
     try:
         with (folder / NAME).open("rb") as file:
             # The length is stored plus one, so that an empty input differs from no input.
@@ -62,7 +63,7 @@ def read(folder: pathlib.Path) -> bytes | None:
 
 
 def executions(folder: pathlib.Path) -> int:
-    """How many executions began; 0 when none ever did."""
+    """Return the number of executions that have started, or 0 if the file cannot be read."""
     try:
         with (folder / NAME).open("rb") as file:
             file.seek(COUNT_AT)

@@ -1,8 +1,8 @@
-"""What a child tells the farm: one JSON object a line, on a pipe of its own.
+"""The messages from a child process to the supervisor: one JSON object per line, on its own pipe.
 
-Each message is one of these classes; only `to_line` and `from_line` know how it is written.
-They are named tuples: every process of the farm makes them, and a dataclass takes seven times as
-long to make.
+Each message is an instance of one of these classes, and only `to_line` and `from_line` know the
+encoding. The classes are named tuples because every process defines them at start-up, and defining
+a dataclass takes seven times as long.
 """
 
 import json
@@ -11,57 +11,72 @@ from typing import Any, Final, NamedTuple
 
 
 class Begun(NamedTuple):
-    """Process `pid` begins: a worker, or the fork that runs one input of a replay."""
+    """Process `pid` has started. It is a worker, or the fork that runs one input of a replay."""
 
     pid: int
 
 
 class Ready(NamedTuple):
-    """The subject is imported; a worker says it with its first execution, at this moment of the
-    monotonic clock in seconds."""
+    """The subject is imported.
+
+    A worker sends this message with its first execution. `at_s` is the time of the monotonic clock
+    in seconds.
+    """
 
     at_s: float
 
 
 class Apart(NamedTuple):
-    """The job cannot work in this process, nor in a fork of it: it needs one of its own."""
+    """The job needs a process of its own, because it cannot run in the fork server or its forks."""
 
 
 class Refused(NamedTuple):
-    """The job cannot run: a line for the user, and the exit code that it stands for."""
+    """The job cannot run.
+
+    The message has a one-line error for the user and the exit code to use.
+    """
 
     message: str
     exit_code: int
 
 
 class Broke(NamedTuple):
-    """Our own code failed: `text` is its traceback."""
+    """The farm's own code has failed, and `text` is the traceback."""
 
     text: str
 
 
 class Died(NamedTuple):
-    """Fork `pid` ended with this code, negative for a signal; another one can go on."""
+    """Fork `pid` has died with this exit code (negative for a signal).
+
+    A new fork can continue the job.
+    """
 
     code: int
     pid: int
 
 
 class Ended(NamedTuple):
-    """The process that had `Begun` is over, with this exit code."""
+    """The process that `Begun` announced has exited with this code."""
 
     code: int
 
 
 class Over(NamedTuple):
-    """The end of a suite's work: every test had its turns."""
+    """A suite is finished: every test has had its time slices."""
 
 
 class Progress(NamedTuple):
-    """Where a worker stands since it began; `counts` are sightings by fingerprint since the last
-    time, `known_hangs` places that need no full time-out again. `sampled`, `seen` and `singletons`
-    are what was sampled: executions, features seen, and those seen once. `silent` names declared
-    exceptions of the target that have excused nothing; `note` is for a person."""
+    """A worker's statistics since it started.
+
+    - `counts`: the failures since the previous message, by fingerprint.
+    - `known_hangs`: the call paths of known hangs, for which no worker has to wait a full timeout
+      again.
+    - `sampled`, `seen`, `singletons`: the number of executions sampled, of features seen in them,
+      and of features seen only once.
+    - `silent`: the target's known deviations that have not applied to any execution.
+    - `note`: a remark to show to the user.
+    """
 
     executions: int
     slowest_s: float
@@ -73,11 +88,11 @@ class Progress(NamedTuple):
     silent: tuple[str, ...] = ()
     note: str = ""
     is_blind: bool = False
-    """Whether it has seen no coverage so far, although it expects some."""
+    """Whether the worker has seen no coverage so far, although it expects some."""
     untested: dict[str, int] | None = None
-    """Executions of this process that gave no verdict, by reason."""
+    """The number of executions in this process that gave no verdict, by reason."""
     scenario: str = ""
-    """The scenario of a suite that is running."""
+    """The scenario that is running, if the check is a suite of scenarios."""
 
 
 INITIAL: Final = "initial"
@@ -88,8 +103,9 @@ SEARCH: Final = "search"
 class Coverage(NamedTuple):
     """The coverage that a worker has reached, and the origin of the latest increase.
 
-    It is `INITIAL` once the first inputs have run, `IMPORTED` for inputs of the corpus or of other
-    workers, and `SEARCH` for the worker's own finds. Only those earn a job more time.
+    The origin is `INITIAL` once the first inputs have run, `IMPORTED` for inputs from the corpus or
+    from other workers, and `SEARCH` for inputs that the worker found itself. Only `SEARCH` earns a
+    job more time.
     """
 
     edges: int
@@ -98,8 +114,10 @@ class Coverage(NamedTuple):
 
 
 class Sighting(NamedTuple):
-    """An execution failed in a way that is new to this worker, or with a smaller input, which is in
-    the file `input`; `failure` is a record as of `failure.to_record`."""
+    """An execution failed in a way that is new to this worker, or with a smaller input than before.
+
+    `input` is the path of a file with the input. `failure` is the result of `failure.to_record`.
+    """
 
     fingerprint: str
     failure: dict[str, Any]
@@ -107,15 +125,16 @@ class Sighting(NamedTuple):
 
 
 class Blocked(NamedTuple):
-    """The number of further executions that ended at an attempt that the sandbox blocked."""
+    """The number of additional executions that ended because the sandbox blocked an operation."""
 
     executions: int
 
 
 class Growing(NamedTuple):
-    """A resource grows by `rate` with each execution; the latest inputs are in the file `inputs`.
+    """A resource grows by `rate` with each execution. The latest inputs are in the file `inputs`.
 
-    `replaced` means that little of it is left, and that the worker ends to be replaced.
+    `replaced` means that the resource is nearly exhausted, and that the worker exits to be
+    replaced.
     """
 
     resource: str
@@ -133,25 +152,32 @@ class LeftOut(NamedTuple):
 
 
 class Loading(NamedTuple):
-    """An execution is importing or compiling code, and may be silent for longer; or is done."""
+    """An execution has started or finished importing or compiling code.
+
+    While it does, the worker may go longer than usual without sending a message.
+    """
 
     is_active: bool
 
 
 class Suspicious(NamedTuple):
-    """The job is about to be refused, and instrumentation may be the cause."""
+    """The job is about to be rejected, and instrumentation may be the cause."""
 
 
 class Measured(NamedTuple):
-    """What the subject makes of stored inputs, by sha256 (see `ledger`), and files of the store
-    whose content is not what their names say."""
+    """The subject's verdicts on stored inputs, keyed by SHA-256 (see `corpus_index`).
+
+    `damaged` lists the corpus files whose content does not match the hash in their name.
+    """
 
     verdicts: dict[str, str]
     damaged: tuple[str, ...]
 
 
 class Test(NamedTuple):
-    """What became of one test of a suite in this process so far, as `SuiteTestFinished` says it."""
+    """The statistics of one test of a suite in this process, with the fields of
+    `SuiteTestFinished`.
+    """
 
     name: str
     executions: int
@@ -163,15 +189,18 @@ class Test(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """How a replayed input ended: both are None if it passed."""
+    """The result of replaying an input. Both fields are None if the input passed."""
 
     failure: dict[str, Any] | None
     fingerprint: str | None
 
 
 class Tried(NamedTuple):
-    """A batch of candidates is done: `found` is the index of the first that shows the crash, and
-    `tried` how many were executed."""
+    """A batch of candidates is finished.
+
+    `found` is the index of the first candidate that reproduces the crash, and `tried` is the number
+    of candidates executed.
+    """
 
     batch: int
     found: int | None
@@ -179,7 +208,7 @@ class Tried(NamedTuple):
 
 
 class Other(NamedTuple):
-    """A candidate of a batch shows another crash."""
+    """A candidate in a batch causes a different crash from the wanted one."""
 
     batch: int
     candidate: int
@@ -213,14 +242,16 @@ _KINDS: Final[dict[str, Any]] = {kind.__name__: kind for kind in typing.get_args
 
 
 def to_line(message: Message) -> bytes:
-    """The message as a line."""
+    """Encode a message as one line of JSON."""
     fields = message._asdict()
     return (json.dumps({"kind": type(message).__name__, **fields}) + "\n").encode()
 
 
 def from_line(line: bytes) -> Message | None:
-    """The message of a line; None for anything else: code under test can write to any descriptor,
-    and its noise must not end a run."""
+    """Decode a line into a message, or return None if the line is not a valid message.
+
+    The code under test can write to any descriptor, and such noise must not end a run.
+    """
     try:
         fields = json.loads(line)
         message: Message = _KINDS[fields.pop("kind")](**_frozen(fields))

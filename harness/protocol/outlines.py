@@ -1,4 +1,4 @@
-"""The outline of a test case, as a replay writes it down and the minimizer reads it."""
+"""The outline (structure) of a Hypothesis test case, which a replay writes for the minimizer."""
 
 from __future__ import annotations
 
@@ -8,28 +8,39 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 NAME: Final = "outline.json"
-"""Name of its file, in the folder of an execution."""
+"""The name of the outline's file in the folder of an execution."""
 Item = tuple[int, int]
-"""Place of the first choice of a list's item, and of the first one behind it."""
+"""The index of the first choice of a list item, and the index of the first choice after that
+item."""
 
 
 class Outline(NamedTuple):
-    """What can be left out of a test case without shifting what the rest of it reads."""
+    """The parts of a test case that can be removed without shifting the choices of the other
+    parts."""
 
     beginning: bytes = b""
-    """Stored choices before the first step; all of them where there are no steps."""
+    """The serialized choices before the first step, or all choices if the test case has no
+    steps."""
     steps: tuple[bytes, ...] = ()
-    """Stored choices of each step of a machine. Each but the last ends with False, which says that
-    another one follows."""
+    """The serialized choices of each step of a state machine.
+
+    Every step but the last ends with False, which means that another step follows.
+    """
     lists: tuple[tuple[Item, ...], ...] = ()
-    """Items of each list within the beginning, outer lists first."""
+    """The items of each list within `beginning`, outer lists first."""
     spare: Iterable[bytes] = ()
-    """Stored choices of other steps that the machine could take; each ends with False. They are
-    drawn as they are asked for."""
+    """The serialized choices of other steps that the state machine could take, each ending with
+    False.
+
+    They are generated lazily.
+    """
 
 
 def write(folder: pathlib.Path, outline: Outline, *, spare: bool = False) -> None:
-    """Put it into the folder of its execution. `spare`: with those steps, which take a while."""
+    """Write an outline to the folder of its execution.
+
+    With `spare`, include the spare steps, which are slow to generate.
+    """
     steps = [step.hex() for step in outline.steps]
     others = [step.hex() for step in outline.spare] if spare else []
     told = [outline.beginning.hex(), steps, outline.lists, others]
@@ -37,10 +48,13 @@ def write(folder: pathlib.Path, outline: Outline, *, spare: bool = False) -> Non
 
 
 def read(folder: pathlib.Path) -> Outline:
-    """The outline of the execution in a folder; an empty one unless a test case ran to its end."""
+    """Read the outline from an execution's folder.
+
+    Return an empty outline if the test case did not run to its end.
+    """
     try:
         beginning, steps, lists, spare = json.loads((folder / NAME).read_bytes())
-    except (FileNotFoundError, ValueError):  # the process died, or did so as it wrote
+    except (FileNotFoundError, ValueError):  # the process died before or while writing
         return Outline()
     return Outline(
         bytes.fromhex(beginning),

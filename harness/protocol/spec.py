@@ -1,4 +1,4 @@
-"""What a child is told: one JSON file, written by the supervisor, read once."""
+"""The job specification: a JSON file that the supervisor writes and a child process reads once."""
 
 from __future__ import annotations
 
@@ -10,63 +10,86 @@ from typing import Any
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Spec:
-    """One job of one child process. Paths are absolute; sizes and times carry their units."""
+    """The job of one child process.
+
+    Paths are absolute, and sizes and times have their unit in the name.
+    """
 
     job: str
     package: str
-    """Module that holds `TARGET`, e.g. `fuzzfarm.targets.resp`."""
+    """The module that defines `TARGET`, such as `fuzzfarm.targets.resp`."""
     check: str
     subject: str
-    """Subject as spelled: `redis-py`, `reference+FAULT`, `tcp://127.0.0.1:6379`."""
+    """The subject as the user spelled it: `redis-py`, `reference+FAULT` or
+    `tcp://127.0.0.1:6379`."""
     folder: str
-    """Scratch folder of this child: log, last input, sightings."""
+    """The child's scratch folder, which holds its log, its last input and its failing inputs."""
     event_fd: int = -1
-    """Pipe for JSON lines to the supervisor."""
+    """The descriptor of the pipe for JSON messages to the supervisor."""
     stats_fd: int = -1
-    """Pipe for the fuzzer's own output, which the engine turns into messages."""
+    """The descriptor of the pipe for the fuzzer's own output, which the engine turns into
+    messages."""
     seed: int = 1
     corpus: str = ""
-    """Folder that new inputs go to. What is in it is run first, unless there is a `store`."""
+    """The folder to which new inputs are written.
+
+    Its inputs are run first, unless `store` is set.
+    """
     store: str = ""
-    """Folder of the corpus that all workers of the check share; empty: none."""
+    """The folder of the corpus that all workers of the check share, or empty if there is none."""
     ledger: str = ""
-    """File that says what the subject makes of the inputs in the store."""
+    """The path of the corpus index, which holds the subject's verdict on each input in `store`."""
     seeds: tuple[str, ...] = ()
-    """Folders of further inputs, read once."""
+    """Folders with additional inputs, which are read once."""
     dictionary: str = ""
     farm: tuple[str, ...] = ()
-    """The farm's own interpreter, and the folders in which it finds the farm and the target: for
-    what a worker in the environment of a pinned version cannot import. Empty: this one."""
+    """The farm's own interpreter, followed by the folders from which it imports the farm and the
+    target.
+
+    A worker in the environment of a pinned version needs them for code that it cannot import
+    itself. The tuple is empty if the worker runs in the farm's interpreter.
+    """
     sys_path: tuple[str, ...] = ()
-    """Added to `sys.path`: where a user's own targets are."""
+    """The folders with the user's own targets, which are added to `sys.path`."""
     deadly: tuple[str, ...] = ()
-    """sha256 of inputs known to end the process: passed over."""
+    """The SHA-256 hashes of inputs that are known to kill the process. The worker skips them."""
     known_hangs: tuple[str, ...] = ()
-    """Paths of hangs that earlier workers of the job waited for."""
+    """The call paths of the hangs for which earlier workers of the job have waited a full
+    timeout."""
     inputs: tuple[str, ...] = ()
-    """Files to run once each, in order: all that a replay does, and how a worker begins."""
+    """Files to run once each, in order. A replay runs only these, and a worker starts with them."""
     measure: bool = False
-    """Measure what the subject has not measured of the store, and say what came of it."""
+    """Whether to measure the inputs in `store` that have no verdict yet, and to report the
+    verdicts.
+    """
     plain_mutations: bool = False
-    """Leave the target's own mutator and the words of its subject out."""
+    """Whether to disable the target's custom mutator and the dictionary from the subject's code."""
     steady: bool = False
-    """Whatever is done depends on inputs, seed and counts alone, and never on a clock."""
+    """Whether the run is deterministic: it depends on inputs, seed and counts, and never on a
+    clock.
+    """
     scale: float = 1.0
-    """Size of the scenarios of a suite, relative to its usual one."""
+    """The size of a suite's scenarios, relative to their usual size."""
     executions: int = -1
-    """Stop after so many executions; -1: when told."""
+    """The number of executions after which to stop.
+
+    With -1, the supervisor decides when to stop.
+    """
     sandbox: str = ""
-    """The sandbox's `Policy` as JSON; empty: the child is not confined."""
+    """The sandbox's `Policy` as JSON, or empty if the child runs without a sandbox."""
     writable: tuple[str, ...] = ()
-    """Folders of the farm that this child writes to for later jobs, which it may fork."""
+    """The folders of the farm that this child must be able to write to for jobs that it forks
+    later.
+    """
     secrets: tuple[str, ...] = ()
-    """Names of the environment variables that hold secrets."""
+    """The names of the environment variables that hold secrets."""
     uninstrumented: tuple[str, ...] = ()
     """Modules and functions that run without instrumentation; see `exclusions`."""
     probe: str = ""
-    """For a replay: the worker module whose instrumentation it uses. Empty: it uses none."""
+    """The worker module whose instrumentation a replay uses, or empty for no instrumentation."""
     loader: str = ""
-    """A reference to the engine's function that loads the check; empty: a function of bytes."""
+    """A reference to the engine's function that loads the check, or empty if the check takes
+    bytes."""
     memory_limit: str = "address-space"
     """The kind of memory limit that the engine asks for."""
     tests_project: bool = False
@@ -75,12 +98,12 @@ class Spec:
     """Whether an execution may sleep for its whole time limit without being a hang."""
 
     def write(self, path: pathlib.Path) -> None:
-        """Store as JSON at `path`."""
+        """Write this specification to `path` as JSON."""
         path.write_text(json.dumps(dataclasses.asdict(self)), encoding="utf-8")
 
 
 def read(path: pathlib.Path) -> Spec:
-    """The inverse of `Spec.write`."""
+    """Read a specification that `Spec.write` wrote."""
     record: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
     fields: dict[str, Any] = {
         name: tuple(value) if isinstance(value, list) else value for name, value in record.items()

@@ -12,7 +12,9 @@ _MAPPED_IPV4: Final = bytes(10) + b"\xff\xff"
 
 
 def is_loopback(packed: bytes) -> bool:
-    """Return whether a packed IPv4 or IPv6 address leads to loopback, as the unspecified one does.
+    """Return whether a packed IPv4 or IPv6 address leads to loopback.
+
+    The unspecified address does too.
 
     >>> is_loopback(bytes([127, 0, 0, 9])), is_loopback(bytes(16)), is_loopback(bytes([10] * 4))
     (True, True, False)
@@ -24,7 +26,7 @@ def is_loopback(packed: bytes) -> bool:
 
 
 def packed_address(host: str) -> bytes | None:
-    """Return the packed form of a numeric address; None for a host name."""
+    """Return the packed form of a numeric address, or None for a host name."""
     with contextlib.suppress(OSError, ValueError):
         return socket.inet_aton(host)
     with contextlib.suppress(OSError, ValueError):
@@ -52,7 +54,7 @@ def leads_to_loopback(host: str) -> bool:
 
 
 def shown(host: str, port: object) -> str:
-    """Return an address as people write it."""
+    """Format an address as `host:port`, with brackets around an IPv6 host."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 

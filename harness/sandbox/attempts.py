@@ -1,7 +1,7 @@
-"""Records of blocked attempts: one file for each, written by any process of a command.
+"""Records the operations that the sandbox blocked, in one file each, from any process of a command.
 
-The name of a file is made of the job, the action and the folder. An attempt that repeats with
-other file names, in other workers or in replays is therefore recorded once.
+A file's name is derived from the job, the action and the folder. An attempt that repeats with other
+file names, in other workers or in replays is therefore recorded once.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ BLOCKED: Final = "the sandbox blocked an attempt to"
 ALLOW_NETWORK: Final = "network = true"
 CONNECT: Final = "connect to"
 MAX_PER_JOB: Final = 10
-"""Attempts that are recorded for one job; inputs can name any number of folders."""
+"""The maximum number of attempts recorded per job, because inputs can name any number of
+folders."""
 
 
 class Attempt(NamedTuple):
@@ -31,9 +32,9 @@ class Attempt(NamedTuple):
     action: str
     resource: str
     setting: str
-    """The line of the settings table that would allow it."""
+    """The line in the settings table that would allow the attempt."""
     data: bytes | None = None
-    """The input that was running; None while the code under test was being loaded."""
+    """The input that was running, or None if the code under test was still being loaded."""
 
 
 def remedy(setting: str) -> str:
@@ -42,7 +43,9 @@ def remedy(setting: str) -> str:
 
 
 def record(root: str, attempt: Attempt, scope: str = "") -> None:
-    """Record an attempt, unless its job has one with the same action and `scope`, or too many."""
+    """Record an attempt, unless its job already has one with this action and `scope`, or has
+    `MAX_PER_JOB`.
+    """
     job = _digest(attempt.job)
     folder = pathlib.Path(root, ATTEMPTS)
     path = folder / f"{job}-{_digest(attempt.action + scope)}"
@@ -57,12 +60,14 @@ def record(root: str, attempt: Attempt, scope: str = "") -> None:
 
 def announce_worker(base: pathlib.Path, job: str, folder: str) -> None:
     """Record in `base` which job this process group runs, and where its current input is."""
-    with contextlib.suppress(OSError):  # an attempt is then reported without them
+    with contextlib.suppress(OSError):  # an attempt is then reported without its job and input
         (base / f"group-{os.getpgrp()}").write_text(json.dumps([job, folder]), encoding="ascii")
 
 
 def worker_of(root: str, group: int) -> tuple[str, str]:
-    """Return what `announce_worker` recorded for a process group; empty texts if nothing."""
+    """Return the job and folder that `announce_worker` recorded for a process group, or empty
+    strings.
+    """
     for path in pathlib.Path(root).glob(f"*/group-{group}"):
         with contextlib.suppress(OSError, ValueError, TypeError):
             job, folder = json.loads(path.read_bytes())

@@ -21,9 +21,9 @@ from fuzzfarm.harness.sandbox.policy import SHARED, Policy, is_within
 from fuzzfarm.targets.support.removal import remove_tree
 
 MAX_LINKS: Final = 20_000
-"""Entries of a project folder above which it is not mirrored."""
+"""The maximum number of entries in a project folder that is mirrored."""
 MAX_LINKS_OUTSIDE: Final = 256
-"""The same limit for folders above the project, such as a crowded /tmp."""
+"""The maximum number of entries in a mirrored folder above the project, such as a crowded /tmp."""
 SHARED_VARIABLE: Final = "FUZZ_SHARED_TMP"
 
 

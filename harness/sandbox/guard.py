@@ -27,11 +27,12 @@ _SQLITE_DENIALS: Final = ("SQLITE_READONLY", "SQLITE_CANTOPEN")
 _MAX_CHAIN: Final = 50
 
 Report = Callable[[str, str, str, str], None]
-"""Function that takes the action, the resource, the setting and the scope of a blocked attempt."""
+"""A function that takes the action, the resource, the setting and the scope of a blocked
+attempt."""
 
 
 class Guard:
-    """Checks audit events against the rules. `original` maps a mirrored path to the real one."""
+    """An audit hook that enforces the rules. `original` maps a mirrored path to the real one."""
 
     def __init__(
         self, policy: Policy, rules: Rules, original: Callable[[str], str], report: Report
@@ -80,7 +81,9 @@ class Guard:
 
     @contextlib.contextmanager
     def suspended(self) -> Iterator[None]:
-        """Let the farm's own code remove mirrored folders."""
+        """Disable the guard within this context, so that the farm's own code can remove mirrored
+        folders.
+        """
         self._active = False
         try:
             yield
@@ -88,7 +91,7 @@ class Guard:
             self._active = True
 
     def explain(self, error: BaseException) -> str | None:
-        """Return a line about the blocked attempt that caused this error; None if there is none."""
+        """Return a line that describes the blocked attempt that caused this error, or None."""
         if not self._has_blocked and self._database is None:
             return None
         for link in _chain(error):
@@ -174,7 +177,10 @@ class Guard:
             raise self._denial(action, real, is_entry=True)
 
     def _denial(self, action: str, real: str, *, is_entry: bool) -> OSError:
-        """Report an attempt and return its error. `is_entry`: it changes the folder as well."""
+        """Report a blocked attempt and return the error to raise.
+
+        `is_entry` means that the action also changes the containing folder.
+        """
         path = self._original(real)
         folder = os.path.dirname(path)
         allowed = folder if is_entry else path
@@ -195,7 +201,7 @@ class Guard:
             raise PermissionError(errno.EACCES, self._reported(CONNECT, resource, ALLOW_NETWORK))
 
     def _look_up(self, name: Any, *arguments: Any) -> None:
-        """Check a look-up, which would send the name to a name server."""
+        """Check a host name lookup, which would send the name to a name server."""
         host = _text(name or "")
         if addresses.packed_address(host) is None and not addresses.is_local_name(host):
             resource = addresses.shown(host, arguments[0]) if arguments and arguments[0] else host
@@ -208,7 +214,10 @@ class Guard:
 
 
 def _resolve(path: Any, folder: int | None = None, *, follow: bool) -> str:
-    """Return the absolute path that a call refers to. `follow`: also resolve its last part."""
+    """Return the absolute path that a call refers to.
+
+    With `follow`, also resolve a final symbolic link.
+    """
     name: str = f"/proc/self/fd/{path}" if isinstance(path, int) else os.fsdecode(path)
     if not name or "\0" in name:
         raise ValueError("not a path")

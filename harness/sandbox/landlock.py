@@ -1,4 +1,4 @@
-"""Has the kernel restrict writes with Landlock, which also covers native code and subprocesses."""
+"""Restricts writes in the kernel with Landlock, which also covers native code and subprocesses."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from fuzzfarm.harness.sandbox import libc
 from fuzzfarm.harness.sandbox.policy import Rules, is_within
 
 MINIMUM_ABI: Final = 2
-"""Version 1 rejects every rename between two folders, which would make correct code fail."""
+"""The oldest usable Landlock version.
+
+Version 1 rejects every rename between two folders, which would make correct code fail.
+"""
 
 _CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
 _ASK_VERSION: Final = 1

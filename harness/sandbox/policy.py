@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from typing import Final
 
 SHARED: Final = "shared"
-"""Subfolder of `Policy.root` for servers that all workers of a command share."""
+"""The subfolder of `Policy.root` for servers that all workers of a command share."""
 ATTEMPTS: Final = "blocked"
-"""Subfolder of `Policy.root` in which blocked attempts are recorded."""
+"""The subfolder of `Policy.root` in which blocked attempts are recorded."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -18,9 +18,9 @@ class Policy:
     """The sandbox of one job. All paths are absolute and free of symbolic links."""
 
     root: str
-    """Temporary folder of the command. Each child process makes its own folders in it."""
+    """The temporary folder of the command. Each child process makes its own folders in it."""
     start: str
-    """Working directory of the command."""
+    """The working directory of the command."""
     project: str
     write: tuple[str, ...] = ()
     """Files and folders that the code under test may change, in addition to its own folders."""
@@ -54,7 +54,10 @@ def is_within(path: str, folder: str) -> bool:
 
 
 class Rules:
-    """Writable and protected paths. The closest one above a path decides; in a tie, protection."""
+    """A set of writable and protected paths.
+
+    The nearest one at or above a path decides, and protection wins a tie.
+    """
 
     def __init__(self, write: Iterable[str], protect: Iterable[str] = ()) -> None:
         self._writable = dict.fromkeys(write, True) | dict.fromkeys(protect, False)

@@ -57,14 +57,14 @@ class Sandbox:
             (self.base / f"group-{pid}").unlink(missing_ok=True)
 
     def explain(self, error: BaseException) -> str | None:
-        """Return a line about the blocked attempt that caused this error; None if there is none."""
+        """Return a line that describes the blocked attempt that caused this error, or None."""
         return None if self._guard is None else self._guard.explain(error)
 
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
 
     def _restrict_files(self, own: Iterable[str]) -> Rules:
-        """Have the kernel enforce the rules if it can; return the rules that are in effect."""
+        """Let the kernel enforce the rules if it can, and return the rules that are in effect."""
         policy = self.policy
         shared = [f"{policy.root}/{name}" for name in (SHARED, ATTEMPTS)]
         ours = [os.path.realpath(path) for path in (str(self.base), *shared, *_devices(), *own)]
@@ -77,7 +77,7 @@ class Sandbox:
         return rules
 
     def _report(self, action: str, resource: str, setting: str, scope: str) -> None:
-        # Libraries try to cache compiled code beside their sources, and manage without.
+        # Libraries try to cache bytecode next to their sources, and work fine if that fails.
         if "__pycache__" in resource.split("/") or (action, scope) in self._recorded:
             return
         if len(self._recorded) < attempts.MAX_PER_JOB:

@@ -1,9 +1,9 @@
-"""Has the supervisor approve each connection of a child process, through a seccomp filter.
+"""Makes the supervisor approve each connection of a child process, through a seccomp filter.
 
-Landlock restricts the network by port only, so it cannot distinguish loopback from other hosts.
-The filter suspends `connect` and `sendto` in the process and all its descendants, until a thread of
-the supervisor has read the address. That thread must run in the supervisor, because many systems
-let only an ancestor read the memory of a process.
+Landlock restricts the network by port only, so it cannot distinguish loopback from other hosts. The
+filter suspends `connect` and `sendto` in the process and all its descendants, until a thread of the
+supervisor has read the address. That thread must run in the supervisor, because many systems let
+only an ancestor read the memory of a process.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from fuzzfarm.harness.sandbox import addresses, libc
 
 
 class _Machine(NamedTuple):
-    """The audit number of an architecture, and its numbers of system calls."""
+    """The audit number of an architecture, and its system call numbers."""
 
     audit: int
     seccomp: int
@@ -51,11 +51,15 @@ _RESPONSE: Final = struct.Struct("=QqiI")
 _CONTINUE: Final = 1
 
 Blocked = Callable[[int, str], None]
-"""Function that is called with the ID of a suspended process and the address that it was denied."""
+"""A function that is called with the ID of a suspended process and the address that it was
+denied."""
 
 
 def install(root: str) -> bool:
-    """Have the monitor in the folder `root` approve connections; return whether that works here."""
+    """Make this process's connections need approval by the monitor in `root`.
+
+    Return whether that worked.
+    """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
             with _socket_path(root) as path:
@@ -140,9 +144,9 @@ class Monitor:
 
 
 def _remote_address(pid: int, pointer: int) -> str | None:
-    """Return the address at `pointer` in a process if it is beyond loopback, and else None.
+    """Return the address at `pointer` in a process if it is beyond loopback, and otherwise None.
 
-    An address that cannot be read is let through: to deny it would also deny loopback.
+    An address that cannot be read is allowed, because denying it would also deny loopback.
     """
     try:
         with pathlib.Path(f"/proc/{pid}/mem").open("rb", buffering=0) as memory:

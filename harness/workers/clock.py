@@ -1,4 +1,4 @@
-"""Time that the code under test cannot stop."""
+"""A clock that the code under test cannot freeze."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import time
 
 
 def now_s() -> float:
-    """Seconds of the monotonic clock, though a fixture may have frozen `time.monotonic`."""
+    """Return the monotonic clock in seconds, even if a fixture has frozen `time.monotonic`."""
     return _read(_CLOCK)
 
 

@@ -1,4 +1,4 @@
-"""A child's side of the sandbox: when it is confined, and which failures the sandbox caused.
+"""Confines a child process in the sandbox, and recognizes the failures that the sandbox causes.
 
 Confinement applies to the whole process, so its state is kept in this module.
 """
@@ -22,9 +22,9 @@ _sandbox: Sandbox | None = None
 
 
 def begin_loading(spec: Spec, *writable: str) -> None:
-    """Confine this process, if it is not yet, before it imports the code under test.
+    """Confine this process before it imports the code under test, unless it is already confined.
 
-    `writable` are further paths that the child itself has to write to.
+    `writable` lists additional paths that the child itself has to write to.
     """
     global _sandbox  # noqa: PLW0603 - see the module's docstring
     if not spec.sandbox:
@@ -34,7 +34,8 @@ def begin_loading(spec: Spec, *writable: str) -> None:
 
         rules = policy.from_json(spec.sandbox)
         restricted = "/" not in rules.write
-        if restricted and rules.loads_in_start:  # or the examples would go to the scratch folder
+        # Otherwise Hypothesis would keep its examples in the scratch folder.
+        if restricted and rules.loads_in_start:
             os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", f"{rules.start}/.hypothesis")
         caches = _redirect_bytecode() if restricted else []
         own = filter(None, (spec.folder, spec.corpus, *spec.writable, *writable, *caches))
@@ -43,7 +44,10 @@ def begin_loading(spec: Spec, *writable: str) -> None:
 
 
 def begin_executing(spec: Spec, folder: pathlib.Path) -> None:
-    """Give this process its own folders. The input that it executes is recorded in `folder`."""
+    """Give this process its own scratch and temporary folders in the sandbox.
+
+    `folder` is where the process records its current input.
+    """
     if _sandbox is not None:
         _sandbox.begin_worker()
         _announce(_sandbox, spec, folder)
@@ -56,7 +60,7 @@ def clean_up_after(pid: int) -> None:
 
 
 def blocked_attempt(error: BaseException) -> str | None:
-    """Return a line about the blocked attempt that caused this error; None if there is none.
+    """Return a line that describes the blocked operation that caused this error, or None.
 
     Such an error is not a bug of the subject, and must not be reported as a crash.
     """
@@ -72,7 +76,10 @@ def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None
 
 
 def _redirect_bytecode() -> list[str]:
-    """Cache compiled code in the farm's folder instead of beside the sources; return the folder."""
+    """Cache bytecode in the farm's folder instead of next to the sources.
+
+    Return a list with that folder, or an empty list if there is none.
+    """
     folder = code_cache.folder()
     if folder is None:
         sys.dont_write_bytecode = True

@@ -1,7 +1,7 @@
-"""The corpus as one worker sees it: what it begins with, and what it takes in beside its search.
+"""Feeds the shared corpus to one worker: some inputs at the start, and the rest while it fuzzes.
 
-The subject's ledger says what was measured, in this run or an earlier one. While something waits,
-the worker gives half of its time to it, in small portions.
+The subject's corpus index records which inputs this run or an earlier one has measured. While
+inputs are waiting, the worker spends half of its time on them, in small portions.
 """
 
 from __future__ import annotations
@@ -25,29 +25,37 @@ from fuzzfarm.harness.workers.corpus_shares import Shares
 from fuzzfarm.harness.workers.watchdog import TICK_S
 
 FIRST: Final = 1000
-"""Inputs that a worker begins with, at most."""
+"""The maximum number of inputs that a worker starts with."""
 FIRST_S: Final = 0.5
-"""CPU seconds that it gives them before its search begins."""
+"""The CPU seconds that a worker spends on its first inputs before it starts fuzzing."""
 PORTION_S: Final = 0.02
-"""CPU seconds of a portion."""
+"""The CPU seconds that one portion of waiting inputs takes."""
 LOOK_S: Final = 1.0
-"""Wall seconds between two looks for what other workers found."""
+"""The wall-clock seconds between two checks for inputs that other workers have found."""
 AGAIN: Final = 8
-"""Inputs that were set aside, as they failed, and that a worker tries again: the subject may be
-mended."""
+"""The number of inputs, excluded after failing, that a worker retries in case the subject was
+fixed.
+"""
 AGAIN_S: Final = 30.0
-"""CPU seconds that its search comes first: each of them may hang, or end the process."""
+"""The CPU seconds for which a worker fuzzes before those retries, each of which may hang or kill
+the process.
+"""
 FEW: Final = 64
-"""Number of inputs that are all worth having, because they are few."""
+"""The corpus size up to which all inputs are kept, even those that add no coverage."""
 NAME_LETTERS: Final = 64
-"""Length of an input's name, a SHA-256 in hexadecimal. Files with other names are no inputs yet:
-the supervisor takes them in."""
+"""The length of an input's file name, which is a SHA-256 in hexadecimal.
+
+Files with other names are ignored until the supervisor imports them.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Item:
-    """An input of the store. `needed`: it was measured, and the subject needs it; `is_news`: since
-    this worker began, maybe by itself."""
+    """An input from the shared corpus.
+
+    `needed` means that the input was measured and adds coverage for the subject. `is_news` means
+    that it was found after this worker started, possibly by this worker.
+    """
 
     name: str
     data: bytes
@@ -56,7 +64,10 @@ class Item:
 
 
 class Backlog:
-    """Inputs that wait for this worker. Only one worker of a run and a subject `measures`."""
+    """The corpus inputs that this worker has yet to run.
+
+    In each run, only one worker per subject has `measures` set.
+    """
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
         self._channel = channel
@@ -66,7 +77,7 @@ class Backlog:
         self._ledger = Ledger(ledger)
         self.measures = spec.measure
         self._seen = set(spec.deadly)
-        """Names that need not be taken in (again)."""
+        """The names of the inputs that this worker has already loaded or must skip."""
         self._verdicts: dict[str, str] = {}
         self._damaged: list[str] = []
         self._rest_until_s = self._owed_s = 0.0
@@ -75,7 +86,7 @@ class Backlog:
         every = os.listdir(self._folder)  # noqa: PTH208 - three times as fast as pathlib
         names = [name for name in every if len(name) == NAME_LETTERS]
         self._are_few = len(names) <= FEW
-        # Each run begins elsewhere, so that none of a large corpus is always the last.
+        # Each run starts at a different offset, so that no input of a large corpus is always last.
         start = spec.seed % max(len(names), 1)
         names = [name for name in names[start:] + names[:start] if name not in self._seen]
         self._news: collections.deque[str] = collections.deque()
@@ -85,13 +96,16 @@ class Backlog:
         spent = [name for name in names if verdicts.get(name) == SPENT]
         self._again = collections.deque(spent[:AGAIN] if self.measures else ())
         self._again_s = time.process_time() + AGAIN_S
-        # Few inputs are worth having in each run, so each takes them all.
+        # A small corpus is useful to every run, so concurrent runs do not divide it between them.
         locks = ledger.with_name(f".{ledger.name}.shares")
         shared = self.measures and not self._are_few
         self._unmeasured = Shares(locks if shared else None, claimed + unknown)
 
     def first(self) -> list[Item]:
-        """What to begin with, smallest first: needed inputs, and others where these are few."""
+        """Return the inputs to start with, smallest first.
+
+        Needed inputs are chosen first, and unmeasured inputs fill the list up to `FIRST`.
+        """
         items: list[Item] = []
         while len(items) < FIRST:
             needed = bool(self._needed)
@@ -102,11 +116,11 @@ class Backlog:
             if item is not None:
                 items.append(item)
         if not self.measures:
-            self._unmeasured = Shares(None, ())  # another worker measures them, and tells
+            self._unmeasured = Shares(None, ())  # another worker measures and reports them
         return sorted(items, key=lambda item: (len(item.data), item.name))
 
     def put_back(self, items: list[Item]) -> None:
-        """Take these in later, before all others."""
+        """Put inputs back at the front of their queues, to be run later."""
         for item in items:
             self._seen.discard(item.name)
             if item.needed:
@@ -115,7 +129,10 @@ class Backlog:
                 self._unmeasured.put_back(item.name)
 
     def is_due(self) -> bool:
-        """Whether a portion is to be taken now; asked at ticks, so half of one early is in time."""
+        """Return whether to run a portion now.
+
+        This is called on timer ticks, so half a tick early counts as due.
+        """
         if time.process_time() + TICK_S / 2 < self._rest_until_s:
             return False
         return (
@@ -124,7 +141,10 @@ class Backlog:
         )
 
     def portion(self) -> Iterator[Item]:
-        """Inputs for `PORTION_S`; then none is due for as long as they took."""
+        """Yield waiting inputs for `PORTION_S` seconds.
+
+        The next portion is due after a pause as long as this one took.
+        """
         began_s = time.process_time()
         if now_s() - self._looked_s >= LOOK_S:
             self._looked_s = now_s()
@@ -149,22 +169,24 @@ class Backlog:
         return bool(self._again) and time.process_time() >= self._again_s
 
     def owe(self, cost_s: float) -> None:
-        """Count CPU seconds that an input of this portion will take after it."""
+        """Charge this portion for CPU seconds that one of its inputs will use after the portion
+        ends.
+        """
         self._owed_s += cost_s
 
     def judge(self, item: Item, verdict: str) -> None:
-        """Note what the subject makes of an input that it was given."""
+        """Record the subject's verdict on an input that this backlog has handed out."""
         if verdict == IDLE and self._are_few:
             verdict = NEEDED
         if self.measures and not (item.needed and verdict == NEEDED):
             self._verdicts[item.name] = verdict
 
     def know(self, name: str) -> None:
-        """Never take this input in: it is the worker's own."""
+        """Mark an input as found by this worker, so that it is never loaded from the corpus."""
         self._seen.add(name)
 
     def say(self) -> None:
-        """Tell the supervisor all verdicts since the last time."""
+        """Send the supervisor the verdicts and damaged files recorded since the last call."""
         if self._verdicts or self._damaged:
             verdicts, self._verdicts = self._verdicts, {}
             damaged, self._damaged = self._damaged, []
@@ -182,7 +204,9 @@ class Backlog:
         self._unmeasured.retry()
 
     def _take(self, name: str, needed: bool, is_news: bool = False) -> Item | None:
-        """Read an input, unless it was taken already, is gone, or is not what its name says."""
+        """Read an input. Return None if it was already loaded, has been deleted, or does not match
+        its hash.
+        """
         if name in self._seen:
             return None
         self._seen.add(name)
@@ -191,7 +215,7 @@ class Backlog:
             data = read_plain(path, self._max_size_bytes)
         except FileNotFoundError:
             if not pathlib.Path(path).is_symlink():
-                return None  # no subject needed it any more
+                return None  # it was pruned, because no subject needed it
             data = None
         except OSError:
             data = None
@@ -202,12 +226,16 @@ class Backlog:
 
 
 def read_plain(path: str, max_size_bytes: int) -> bytes | None:
-    """The content of a regular file that is not too large; never waits, as for a named pipe."""
+    """Return the content of a regular file, or None if it is too large or not a regular file.
+
+    This never blocks, not even on a named pipe.
+    """
     fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
     try:
         status = os.fstat(fd)
         if not stat.S_ISREG(status.st_mode) or status.st_size > max_size_bytes:
             return None
-        return os.read(fd, status.st_size + 1)  # a byte more: one that grows fits no name
+        # Read one byte more, so that a file that is still growing fails the hash check.
+        return os.read(fd, status.st_size + 1)
     finally:
         os.close(fd)

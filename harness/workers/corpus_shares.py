@@ -1,7 +1,8 @@
-"""Unmeasured inputs, in shares that one process takes at a time: two runs measure none twice.
+"""Divides unmeasured inputs between processes, so that concurrent runs measure no input twice.
 
-A share is all inputs whose names begin alike. It belongs to whoever holds a lock on its byte of a
-file beside the ledger, until that process ends, however it ends.
+A share consists of all inputs whose names have the same prefix. A process owns a share by locking
+the share's byte in a file next to the corpus index. The lock is released when the process ends,
+even if it crashes.
 """
 
 from __future__ import annotations
@@ -15,34 +16,34 @@ from collections.abc import Iterable
 from typing import Final
 
 LETTERS: Final = 2
-"""Letters at the beginning of a name, a number in hexadecimal, that tell its share."""
+"""The number of leading hexadecimal digits of an input's name that determine its share."""
 
 
 class Shares:
-    """Names of inputs, given out only while no other process has their share.
+    """A queue of input names that hands out a name only if no other process owns its share.
 
-    `path`: the file for the locks; None: nobody else measures, so all are given out.
+    `path` is the lock file. If it is None, no other process measures, and all names are handed out.
     """
 
     def __init__(self, path: pathlib.Path | None, names: Iterable[str]) -> None:
-        # Open, and its locks held, until this process ends.
+        # The file stays open, and its locks stay held, until this process ends.
         self._file = os.open(path, os.O_CREAT | os.O_WRONLY | os.O_CLOEXEC, 0o666) if path else None
         self._held: set[str] = set()
         self._ready: collections.deque[str] = collections.deque()
-        """Names of shares that this process holds."""
+        """The input names in the shares that this process owns."""
         self._waiting: dict[str, list[str]] = {}
-        """Names by share, where no lock was tried or another process had it."""
+        """The input names, by share, whose lock is untried or was held by another process."""
         self._untried: list[str] = []
         for name in names:
             self.add(name)
         self.retry()
 
     def __bool__(self) -> bool:
-        """Whether there may be something to take before the next `retry`."""
+        """Return whether `take` may return a name before the next `retry`."""
         return bool(self._ready or self._untried)
 
     def add(self, name: str) -> None:
-        """Put a name behind all others."""
+        """Add a name to the end of the queue."""
         share = name[:LETTERS]
         if self._file is None or share in self._held:
             self._ready.append(name)
@@ -50,15 +51,18 @@ class Shares:
             self._waiting.setdefault(share, []).append(name)
 
     def put_back(self, name: str) -> None:
-        """Put a name that was given out before all others."""
+        """Return a name that was handed out to the front of the queue."""
         self._ready.appendleft(name)
 
     def retry(self) -> None:
-        """Try the locks of others again from now on: their processes may have ended."""
+        """Let `take` retry the locks that other processes held, since those processes may have
+        ended.
+        """
         self._untried = [*reversed(self._waiting)]
 
     def take(self) -> str | None:
-        """The next name; None when other processes have the shares of all that are left."""
+        """Return the next name, or None if other processes own the shares of all remaining
+        names."""
         while not self._ready and self._untried:
             share = self._untried.pop()
             if self._lock(int(share, 16)):
@@ -67,7 +71,10 @@ class Shares:
         return self._ready.popleft() if self._ready else None
 
     def _lock(self, place: int) -> bool:
-        """Whether this process holds the lock now; where a file system has none, it does."""
+        """Try to lock a share and return whether that succeeded.
+
+        On a file system without locks, it always succeeds.
+        """
         assert self._file is not None
         try:
             fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, place, os.SEEK_SET)

@@ -1,4 +1,4 @@
-"""Executions of a check without coverage: each written down first, each failure kept, all told."""
+"""Runs a check without coverage: records each input first, and reports failures and progress."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
 REPORT_S = 0.5
-"""Wall seconds between two progress messages."""
+"""The wall-clock seconds between two progress messages."""
 
 
 class Executions:
-    """What a worker has executed so far, one input after the other."""
+    """The runner of a worker that executes inputs one by one, with its counts and failures."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         self.count = 0
-        """Executions that began."""
+        """The number of executions that have started."""
         self.scenario = ""
         """The scenario that is running, if the check is a suite."""
         self._channel = channel
@@ -50,18 +50,19 @@ class Executions:
         )
 
     def begin(self) -> None:
-        """Get ready for the first one, and say so."""
+        """Start the watchdog, apply the memory limit, and report that the worker is ready."""
         self._watch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.say_ready()
 
     def run(self, data: bytes) -> tuple[object, str]:
-        """Execute the check: what it returned, and the fingerprint of its failure, or nothing.
+        """Execute the check, and return its result and the fingerprint of its failure ("" if none).
 
-        FarmError when it says that it cannot go on.
+        Raise FarmError if the check reports that it cannot continue.
         """
-        self._on_tick()  # the watch's own ticks are rare where an execution mostly waits
+        # The watchdog counts CPU time, so it rarely ticks if executions mostly wait.
+        self._on_tick()
         if leaks.watch is not None and not self.scenario:  # scenarios differ too much to compare
             leaks.watch.before_execution()
         self._memory[last_input.HEADER_BYTES : last_input.HEADER_BYTES + len(data)] = data
@@ -72,11 +73,11 @@ class Executions:
             return self._execute(data), ""
         except FarmError:
             raise
-        except BaseException as error:  # every escape is a finding; that is the farm's job
+        except BaseException as error:  # every exception from the check is a finding
             return self._keep(error, data)
 
     def report(self) -> None:
-        """Say where this process stands."""
+        """Send the statistics of this process to the supervisor."""
         self._reported_s = time.monotonic()
         self._channel.say(
             Progress(
@@ -94,7 +95,7 @@ class Executions:
         )
 
     def end(self) -> None:
-        """Say that nothing is left to run, and leave."""
+        """Report that nothing is left to run, and exit the process."""
         self.report()
         self._channel.say(Over())
         os._exit(0)
@@ -114,7 +115,7 @@ class Executions:
                 return "it ended at an attempt that the sandbox blocked", ""
             self._keeper.keep(error, data)
             return None, self._keeper.mark_of(error)
-        except BaseException:  # our own bug: it must not look like one of the subject
+        except BaseException:  # our own bug must not look like a bug of the subject
             self._channel.say(Broke(traceback.format_exc()))
             os._exit(lifecycle.BROKE)
 

@@ -1,4 +1,4 @@
-"""Tells cheaply whether a failure came the same way as one whose fingerprint is known."""
+"""Computes a cheap key that shows whether a failure repeats one whose fingerprint is known."""
 
 from __future__ import annotations
 
@@ -6,15 +6,18 @@ from fuzzfarm.harness.failures.failure import quick_key
 from fuzzfarm.harness.failures.fingerprint import template
 
 MAX_PATHS = 10_000
-"""Ways to fail that one process knows the fingerprints of."""
+"""The maximum number of failure keys for which one process caches the fingerprint."""
 MAX_LINKS = 50
-"""Causes, contexts and members of one exception that are looked at."""
+"""The maximum number of causes, contexts and group members of an exception that go into its key."""
 MAX_SAID = 200
-"""Characters of a message that are looked at."""
+"""The maximum number of characters of a message that go into the key."""
 
 
 def path_of(error: BaseException) -> object:
-    """Equal only for failures of one fingerprint: where they come from, and what they say."""
+    """Return a key made of the error's code locations and message templates.
+
+    Two errors with equal keys have the same fingerprint.
+    """
     if error.__context__ is None and not isinstance(error, BaseExceptionGroup):
         return quick_key(error), _said(error)
     keys: list[object] = []
@@ -33,9 +36,11 @@ def path_of(error: BaseException) -> object:
 
 
 def _said(error: BaseException) -> str:
-    """What the message always says, which may tell two bugs of one function apart."""
+    """Return the constant part of the error's message, which can distinguish two bugs in one
+    function.
+    """
     try:
         said = str(error)[:MAX_SAID]
         return said if isinstance(error, NameError) else template(said)
-    except Exception:  # the subject's own __str__ may fail, as `from_exception` notes too
+    except Exception:  # the subject's `__str__` may raise; see `from_exception`
         return "?"

@@ -1,4 +1,4 @@
-"""Keeps what failed: each fingerprint once, smallest of its first inputs, then only a count."""
+"""Records a worker's failures: reports new fingerprints and smaller inputs, and counts the rest."""
 
 from __future__ import annotations
 
@@ -17,18 +17,19 @@ from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.targets.toolkit import input_sequences
 
 RECENT = ".recent"
-"""Ends the name of the file with what ran before the input of a sighting."""
+"""The suffix of the file with the inputs that ran before a failing input."""
 MAX_RECENT_BYTES = 1 << 18
 BLOCKED_PRECISION = 100
-"""The count of blocked executions is sent whenever it has grown by one part in so many."""
+"""The count of blocked executions is sent whenever it grows by more than 1/`BLOCKED_PRECISION`."""
 IMPROVEMENTS = 8
-"""Number of slightly smaller inputs of a known fingerprint that are reported."""
+"""The number of times that a slightly smaller input is reported for a known fingerprint."""
 
 
 class Keeper:
-    """Turns failing executions into sightings on the channel, in this process, at the least cost.
+    """A recorder that turns failing executions into `Sighting` messages as cheaply as possible.
 
-    A known path (exception type, code positions, what it always says) costs one look-up.
+    A failure with a known key (exception type, code locations and message template) costs one
+    dictionary lookup.
     """
 
     def __init__(
@@ -38,7 +39,10 @@ class Keeper:
         own: tuple[str, ...],
         recent: Sequence[bytes] = (),
     ) -> None:
-        """`recent` are the latest inputs of this process, with the one that failed at the end."""
+        """Create a recorder.
+
+        `recent` holds the latest inputs of this process, with the failing input last.
+        """
         self._recent = recent
         self._channel = channel
         self._folder = folder
@@ -48,20 +52,23 @@ class Keeper:
         self._reports: dict[str, int] = {}
         self._blocked = self._blocked_reported = 0
         self.counts: dict[str, int] = {}
-        """Sightings since the last `take_counts`."""
+        """The number of failures per fingerprint since the last `take_counts`."""
 
     def keep(self, error: BaseException, data: bytes) -> str | None:
-        """Record that `data` failed with `error`; returns the fingerprint if it is a new one."""
+        """Record that `data` failed with `error`.
+
+        Return the fingerprint if it is new, and None otherwise.
+        """
         let_go(error)
         if self.is_blocked(error):
             return None
         key = path_of(error)
         known = self._fingerprint_of.get(key)
-        # `mark_of` may know a fingerprint of which nothing was kept yet.
+        # `mark_of` may have cached a fingerprint for which no input has been reported yet.
         if known in self._smallest and not self._improves(known, len(data)):
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
-        if leaks.watch is not None:  # a shortage may hide behind any type of error
+        if leaks.watch is not None:  # exhaustion can cause any type of error
             leaks.watch.after_failure()
         failure = from_exception(error)
         mark = self._mark(key, failure)
@@ -89,7 +96,7 @@ class Keeper:
         return True
 
     def mark_of(self, error: BaseException) -> str:
-        """The fingerprint of an error, which is not recorded."""
+        """Return the fingerprint of an error without recording the failure."""
         key = path_of(error)
         known = self._fingerprint_of.get(key)
         return self._mark(key, from_exception(error)) if known is None else known
@@ -114,25 +121,32 @@ class Keeper:
         self._channel.say(Sighting(mark, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:
-        """The latest inputs before the one that failed, as many as are worth writing down."""
+        """Return the inputs that ran before the failing one, up to about `MAX_RECENT_BYTES` in
+        total.
+        """
         sizes = itertools.accumulate(map(len, reversed(self._recent)))
         many = sum(1 for size in sizes if size <= MAX_RECENT_BYTES)
         return list(self._recent)[-max(many, 2) : -1]
 
     def take_counts(self) -> dict[str, int]:
-        """Sightings per fingerprint since the last call."""
+        """Return the number of failures per fingerprint since the last call, and reset the
+        counts."""
         counts, self.counts = self.counts, {}
         return counts
 
 
 def is_worth_it(size: int, smallest: int, takes_any: bool) -> bool:
-    """Whether an input of so many bytes is to replace the smallest one of its crash. One that saves
-    a fifth always is: there can be only a few dozen of those."""
+    """Return whether an input of `size` bytes should replace the smallest input of its crash.
+
+    With `takes_any`, every smaller input does. Otherwise it must be a fifth smaller, which can
+    happen only a few dozen times.
+    """
     return size < (smallest if takes_any else 0.8 * smallest)
 
 
 def let_go(error: BaseException) -> None:
-    """Free what the frames of an out-of-memory failure hold: describing it takes memory too."""
+    """Clear the stack frames of a MemoryError, to free the memory needed to describe the
+    failure."""
     for link in (error, error.__context__):
         if isinstance(link, MemoryError):
             traceback.clear_frames(link.__traceback__)

@@ -1,16 +1,20 @@
-"""A process that imports a subject once, and forks a worker for each job on it.
+"""The fork server: a process that imports a subject once and forks a worker for each job on it.
 
-It starts blank and imports what an engine needs while the supervisor still plans; the first job
-says which subject it is for. A request is one datagram on its socket, with the `number` of a job:
-- `spec`, the path of its spec file, and `engine`, its worker module, with descriptors for events,
-  statistics and log: load the job and fork a worker;
-- `again`, the path of a file that says what changes: fork another worker, as the last one died.
-Answers go to the events of the job: what its fork says itself, `died` (a new fork can go on), or
-`ended`.
+The server starts without a subject, and imports the engine while the supervisor is still planning.
+Its first job determines the subject. A request is one datagram on its socket, with the `number` of
+a job and one of these:
 
-A process with threads cannot be forked. If a subject starts some, this process becomes the worker
-of the job that it is for, unless others came from it before, and takes no more jobs; those that
-cannot work here hear `apart`, and get a process of their own.
+- `spec`, the path of the job's specification, and `engine`, its worker module, with descriptors for
+  events, statistics and the log. The server loads the job and forks a worker.
+- `again`, the path of a file with changes to the specification. The server forks a new worker to
+  replace one that died.
+
+Replies go to the job's event pipe: the worker's own messages, `Died` (a new fork can continue the
+job) or `Ended`.
+
+A process with threads cannot be forked safely. If a subject starts threads, the server stops
+accepting jobs and becomes the worker of the current job, unless earlier forks are still running.
+Jobs that cannot run here receive `Apart` and get a process of their own.
 """
 
 from __future__ import annotations
@@ -34,7 +38,7 @@ from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.targets.support import descriptors
 
 MOST_BYTES: Final = 1 << 20
-"""Size of the largest request, in bytes."""
+"""The maximum size of a request in bytes."""
 BROKE: Final = 70
 
 
@@ -48,34 +52,34 @@ class _Job:
     pid: int = 0
 
     def write_to_log(self) -> None:
-        """Let stdout and stderr be those of this job."""
+        """Redirect stdout and stderr to this job's log."""
         for fd in (1, 2):
             os.dup2(self.log_fd, fd)
 
     def send_away(self) -> None:
-        """Tell that the job cannot work in this process, nor in a fork of it."""
+        """Report that the job needs a process of its own, and close its descriptors."""
         self.channel.say(Apart())
         self.close()
 
     def close(self) -> None:
-        """Give its descriptors back."""
+        """Close the job's descriptors."""
         for fd in (self.spec.event_fd, self.spec.stats_fd, self.log_fd):
             os.close(fd)
 
 
 class Prepared:
-    """State of this process: its socket, and the jobs that it has."""
+    """The state of the fork server: its socket, its jobs and its running forks."""
 
     def __init__(self, control: socket.socket) -> None:
         self._control = control
         self._takes = True
-        """Whether requests are taken still."""
+        """Whether the server still accepts requests."""
         self._jobs: dict[int, _Job] = {}
         self._forks: dict[int, int] = {}
-        """Descriptor of a running fork → number of its job."""
+        """The job number of each running fork, keyed by the fork's process descriptor."""
 
     def serve(self) -> int:
-        """Take requests and wait for forks until the supervisor is gone."""
+        """Handle requests and reap forks until the supervisor closes the socket."""
         poller = select.poll()
         poller.register(self._control, select.POLLIN)
         while self._takes or self._forks:
@@ -94,7 +98,11 @@ class Prepared:
         return 0
 
     def _take(self, request: dict[str, Any], fds: list[int]) -> int | None:
-        """Fork a worker as asked; the descriptor that tells its end, or None if there is none."""
+        """Fork a worker for a request.
+
+        Return a descriptor that becomes readable when the worker exits, or None if no worker was
+        forked.
+        """
         number = request["number"]
         if "again" in request:
             job = self._jobs[number]
@@ -111,7 +119,10 @@ class Prepared:
         return self._fork(number, job)
 
     def _load(self, job: _Job) -> Any:
-        """What the job calls; a suite is collected once for all of its workers."""
+        """Load the job's check and subject.
+
+        A suite is collected only once for all of its workers.
+        """
         from fuzzfarm.harness.workers import lifecycle
 
         for other in self._jobs.values():
@@ -137,9 +148,9 @@ class Prepared:
         return fd
 
     def _send_away(self) -> None:
-        """Take no more requests; who sent one by now is told."""
+        """Stop accepting requests, and answer those that are already queued with `Apart`."""
         self._takes = False
-        self._control.shutdown(socket.SHUT_RD)  # what was sent before can still be read
+        self._control.shutdown(socket.SHUT_RD)  # queued requests can still be read
         while True:
             request, fds, _, _ = socket.recv_fds(self._control, MOST_BYTES, 3)
             if not request:
@@ -149,7 +160,7 @@ class Prepared:
             job.send_away()
 
     def _become(self, job: _Job) -> None:
-        """Leave everything that is not this job's, in the fork, and work."""
+        """In a new fork, close everything that belongs to other jobs, and run this job's worker."""
         os.setpgid(0, 0)
         limits.die_with_parent()
         self._control.close()
@@ -162,7 +173,10 @@ class Prepared:
         _work(job)
 
     def _mourn(self, fd: int) -> None:
-        """A fork is gone: say how. After a death the job can go on in another one."""
+        """Reap a fork that has exited and report its exit code.
+
+        After a process crash, the job can continue in a new fork.
+        """
         os.close(fd)
         number = self._forks.pop(fd)
         job = self._jobs[number]
@@ -189,14 +203,14 @@ def _job(request: dict[str, Any], fds: list[int]) -> _Job:
 
 
 def _work(job: _Job) -> NoReturn:
-    """Be the worker of the job to the end of this process."""
+    """Run the job's worker in this process, and exit when it finishes."""
     from fuzzfarm.harness.workers import lifecycle
 
     code = 1
     try:
         signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
         code = lifecycle.work(lifecycle.drive_of(job.engine), job.spec, job.channel, job.loaded)
-    except BaseException:  # it must not go on as the process that it was forked from
+    except BaseException:  # a fork must never return into the server's loop
         traceback.print_exc()
     os._exit(code)
 
@@ -209,10 +223,10 @@ def main(arguments: list[str]) -> int:
     """Serve the socket whose descriptor is the only argument."""
     limits.die_with_parent()
     limits.no_core_file()
-    gc.disable()  # until a worker is ready: all that is made before stays anyway
+    gc.disable()  # until a worker is ready; objects created before then live on anyway
     importlib.import_module("fuzzfarm.harness.engines.atheris.worker")
     from fuzzfarm.harness.instrumentation import sys_monitoring
 
-    sys_monitoring.has_atheris()  # by importing it
+    sys_monitoring.has_atheris()  # called here because it imports atheris
     importlib.import_module("fuzzfarm.harness.sandbox.process")
     return Prepared(socket.socket(fileno=int(arguments[0]))).serve()

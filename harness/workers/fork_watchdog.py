@@ -1,7 +1,7 @@
-"""Waits for the end of a fork, and ends it when it neither goes on nor ends by itself.
+"""Waits for a fork to exit, and signals it if it stops making progress.
 
-Python code that uses up its CPU time is interrupted by the fork's own watch. What is left are code
-that sleeps, which a signal turns into a hang, and C code, which only dies.
+The fork's own watchdog interrupts Python code that uses up its CPU time. This module handles the
+other cases: sleeping code, in which a signal raises a hang, and C code, which can only be killed.
 """
 
 from __future__ import annotations
@@ -15,21 +15,27 @@ import signal
 from fuzzfarm.targets.support import descriptors
 
 BUSY = 0
-"""Place in the shared numbers: candidate that is being run, counted from 1; 0: none."""
+"""The index in the shared counters of the running candidate's number.
+
+Candidates count from 1, and 0 means that none is running.
+"""
 LOOK_S = 0.25
-"""Wall seconds between two looks."""
+"""The wall-clock seconds between two polls of the fork."""
 ASLEEP = 4
-"""Looks in a row at a fork that sleeps over one candidate: then it is woken."""
+"""The number of consecutive polls that find a fork asleep on one candidate before it is
+interrupted.
+"""
 BEYOND_S = 0.3
-"""CPU seconds beyond the limit that a fork may use: its watch did not get to say a word."""
+"""The CPU seconds that a fork may use beyond its limit, so that its own watchdog can act first."""
 
 
 class Vigil:
-    """A watch over one fork. `numbers` is shared with it; a change at `BUSY` is a sign of life.
+    """A watchdog for one fork. `numbers` is shared with the fork, and a change at `BUSY` shows
+    progress.
 
-    `limit_s` are the CPU seconds of one candidate, `asleep` the looks in a row at a fork that
-    sleeps over one. With `memory_bytes` the fork is ended when it uses more: for one whose address
-    space is not limited.
+    `limit_s` is the CPU time limit of one candidate. `asleep` is the number of consecutive polls
+    for which the fork may sleep on one candidate. If `memory_bytes` is set, the fork is killed when
+    its resident memory exceeds that size. This is for forks without an address space limit.
     """
 
     def __init__(
@@ -51,7 +57,10 @@ class Vigil:
         self._asked: list[signal.Signals] = []
 
     def wait(self) -> tuple[int, bool]:
-        """Exit code (negative: a signal), and whether the fork was ended because it hung."""
+        """Wait for the fork.
+
+        Return its exit code (negative for a signal) and whether it was aborted because it hung.
+        """
         fd = descriptors.of_process(self._pid)
         ended = select.poll()
         ended.register(fd, select.POLLIN)
@@ -65,7 +74,7 @@ class Vigil:
         return os.waitstatus_to_exitcode(status), signal.SIGABRT in self._asked
 
     def _look(self) -> None:
-        with contextlib.suppress(OSError, IndexError):  # it may have ended meanwhile
+        with contextlib.suppress(OSError, IndexError):  # the fork may have exited meanwhile
             if self._memory_bytes:
                 self._end_if_too_big()
             state, used_s = self._state()
@@ -76,20 +85,23 @@ class Vigil:
             self._looks = self._looks + 1 if state in "SD" else 0
             if used_s - self._began_s > self._limit_s + BEYOND_S:
                 self._ask(signal.SIGABRT)
-                self._began_s = used_s  # it has as much time again until it is killed
+                self._began_s = used_s  # it gets the same time again before it is killed
             elif self._looks >= self._most_asleep:
                 self._ask(signal.SIGUSR1)
                 self._looks = 0
 
     def _ask(self, kindly: signal.Signals) -> None:
-        """Signal it, harder each time."""
+        """Send the fork a signal, escalating from SIGUSR1 over SIGABRT to SIGKILL with each
+        call."""
         steps = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
         last = steps.index(self._asked[-1]) + 1 if self._asked else 0
         self._asked.append(steps[min(max(last, steps.index(kindly)), 2)])
         os.kill(self._pid, self._asked[-1])
 
     def _state(self) -> tuple[str, float]:
-        """State as the letter that `ps` shows, and CPU seconds used."""
+        """Return the fork's state, as the letter that `ps` shows, and the CPU seconds that it has
+        used.
+        """
         text = pathlib.Path(f"/proc/{self._pid}/stat").read_text(encoding="utf-8")
         fields = text.rpartition(")")[2].split()
         return fields[0], (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")

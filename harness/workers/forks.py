@@ -1,7 +1,7 @@
 """Makes a process that the code under test forks behave as it would under plain Python.
 
 A fork inherits a worker's signal handlers, its pipes and files, and a stack that leads back into
-the fuzzing loop. The hooks in this module take all of that away. Timers are not inherited.
+the fuzzing loop. The hooks in this module remove all of these. Timers are not inherited.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ _CALLERS: Final = (
     "hypothesis.stateful.",
     "_pytest.",
 )
-"""The modules that call the code under test. A fork ends when it gets back to one of them."""
+"""The modules that call the code under test. A fork exits when it returns to one of them."""
 _NEVER_RETURN: Final = ("multiprocessing.", "subprocess.")
-"""The modules whose forks end by themselves."""
+"""The modules whose forks exit by themselves."""
 _MAP_FIXED: Final = 0x10
 
 _handlers: Final[dict[int, Any]] = {}
@@ -54,7 +54,7 @@ def install() -> None:
 
 
 def remember_handlers() -> None:
-    """Note the signal handlers of the code under test, before a worker replaces them."""
+    """Save the signal handlers of the code under test, before a worker replaces them."""
     for number in _TAKEN:
         handler = signal.getsignal(number)
         if handler is not None and not _is_ours(handler):
@@ -62,7 +62,9 @@ def remember_handlers() -> None:
 
 
 def _before() -> None:
-    """Hold signals back: one that reached the fork before `_in_child` would be lost."""
+    """Block signals during the fork, because a signal that arrived before `_in_child` would be
+    lost.
+    """
     _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
     signal.pthread_sigmask(signal.SIG_BLOCK, _TAKEN)
 
@@ -89,7 +91,7 @@ def _in_child() -> None:
 
 
 def _detach() -> None:
-    """Give up all that belongs to the worker."""
+    """Drop the worker's signal handlers, channels, error hooks and last-input mapping in a fork."""
     for number in _TAKEN:
         handler = signal.getsignal(number)
         if _is_ours(handler) or handler == signal.SIG_DFL:
@@ -102,7 +104,10 @@ def _detach() -> None:
 
 
 def _is_ours(handler: object) -> bool:
-    """Return whether the farm has set a handler. That of atheris is a nameless C function."""
+    """Return whether the farm installed a handler.
+
+    The handler of atheris is an unnamed C function.
+    """
     if isinstance(handler, BuiltinFunctionType) and not handler.__name__:
         return True
     return str(getattr(handler, "__module__", "")).startswith("fuzzfarm.")
@@ -135,7 +140,7 @@ def _unshare_last_input() -> None:
 
 
 def _end_at_caller(frame: FrameType | None) -> None:
-    """Have this process exit when the code under test returns or raises into its caller.
+    """Make this process exit when the code under test returns or raises into its caller.
 
     A trace function on that one frame does this for every engine, and costs the worker nothing.
     """
@@ -143,7 +148,7 @@ def _end_at_caller(frame: FrameType | None) -> None:
         frame = frame.f_back
     if frame is None:
         return
-    atexit._clear()  # these would remove what the worker still uses
+    atexit._clear()  # these handlers would remove files that the worker still uses
     frame.f_trace = _exit
     frame.f_trace_opcodes = True
     sys.settrace(lambda *_: None)

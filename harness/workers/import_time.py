@@ -1,7 +1,7 @@
 """Keeps the time for imports and for JIT compilation out of the time limit of an execution.
 
-Both happen once in a process, in whichever execution needs them first. Neither is a hang of that
-input, and an interruption would leave a module half imported.
+Both happen once per process, in whichever execution needs them first. Neither is a hang caused by
+that input, and an interruption would leave a module half imported.
 """
 
 from __future__ import annotations
@@ -15,11 +15,14 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Loading
 
 LOADING_S: Final = 30.0
-"""Seconds of one execution that may be spent on the top levels of modules, or on compiling."""
+"""The seconds that one execution may spend on running top-level module code or on compiling."""
 FINDING_S: Final = 1.0
-"""Seconds that may be spent elsewhere in the import system, where a loop may spend all its time."""
+"""The seconds that one execution may spend elsewhere in the import system.
+
+This is short because an endless loop may spend all its time there.
+"""
 SILENCE_S: Final = 15.0
-"""Wall seconds that a process which is loading may be silent, as in one long call of C code."""
+"""The wall-clock seconds that a loading process may go without a message, as in one long C call."""
 HEARTBEAT_S: Final = 0.5
 _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
@@ -32,28 +35,35 @@ _channel: Channel | None = None
 
 
 def connect(channel: Channel) -> None:
-    """Report on this channel when an execution is loading."""
+    """Set the channel on which to report that an execution is importing or compiling."""
     global _channel  # noqa: PLW0603 - a process works for one job at a time
     _channel = channel
 
 
 class Patience:
-    """The time that the current execution has spent on loading."""
+    """The time that the current execution has spent on importing and compiling."""
 
     def __init__(self) -> None:
         self._loading_s = self._finding_s = 0.0
         self._reported_s: float | None = None
-        """When loading was last reported; None: the supervisor knows that it is over."""
+        """The time of the last `Loading` message, or None if the supervisor knows that loading is
+        over.
+        """
         self._endless: set[str] = set()
-        """Modules whose import used up the allowance once, and gets no second one."""
+        """The modules whose import has exceeded the allowance once.
+
+        They do not get a second allowance.
+        """
 
     def reset(self) -> None:
-        """Begin another execution."""
+        """Reset the allowances for a new execution."""
         self._loading_s = self._finding_s = 0.0
         self._report(loading=False)
 
     def excuses(self, calls: list[FrameType], spent_s: float) -> bool:
-        """Return whether the seconds that were just spent in these calls do not count."""
+        """Return whether the `spent_s` seconds just spent in this call stack are exempt from the
+        timeout.
+        """
         files = [call.f_code.co_filename for call in calls]
         importing = {
             call.f_code.co_name
@@ -61,7 +71,7 @@ class Patience:
             if file.startswith(_IMPORT_SYSTEM)
         }
         if any(file.endswith(_INSTRUMENTS) for file in files):
-            excused = True  # the farm's own work ends, however large the package is
+            excused = True  # instrumenting always finishes, however large the package is
         elif importing & _EXECUTES or any(file.endswith(_COMPILES) for file in files):
             self._loading_s += spent_s
             excused = self._loading_s <= LOADING_S and self._endless.isdisjoint(_modules(calls))
@@ -72,7 +82,7 @@ class Patience:
         return excused
 
     def interrupt(self, calls: list[FrameType]) -> None:
-        """Prepare for a hang to be raised in these calls.
+        """Clean up unfinished imports before a `Hang` is raised in this call stack.
 
         Python forgets a package whose import fails, but not its finished submodules. The next
         import would then yield a package that lacks them as attributes.
@@ -106,7 +116,7 @@ def _modules(calls: list[FrameType]) -> list[str]:
 
 
 def _is_python(module: object) -> bool:
-    """Return whether a module has a source file; many extensions cannot be imported twice."""
+    """Return whether a module is written in Python. Many C extensions cannot be imported twice."""
     from fuzzfarm.harness.instrumentation import code_words
 
     return code_words.file_of(code_words.namespace_of(module)).endswith(".py")

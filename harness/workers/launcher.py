@@ -1,6 +1,6 @@
 """Applies a worker's limits and sandbox to this process, and replaces it with another program.
 
-The kernel's part of the sandbox and the signal at the parent's death both survive `exec`.
+The kernel's part of the sandbox and the parent-death signal both survive `exec`.
 """
 
 from __future__ import annotations

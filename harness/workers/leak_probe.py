@@ -1,7 +1,7 @@
 """Repeats inputs in a clean process, to decide whether growth is a leak or a bounded cache.
 
-It is a leak if it goes on until the resource is nearly used up. Where that would take too long,
-growth at a steady rate counts only if a worker has really been used up at about that rate.
+Growth is a leak if it continues until the resource is nearly exhausted. If that would take too
+long, steady growth counts only if a worker has really exhausted the resource at about that rate.
 """
 
 from __future__ import annotations
@@ -25,21 +25,29 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences, resource
 
 STEP_S: Final = 0.4
-"""CPU seconds between two measurements; at most `WAITING` times as much wall time."""
+"""The CPU seconds of one step between two measurements.
+
+A step takes at most `WAITING` times as much wall-clock time.
+"""
 WAITING: Final = 4
 STEPS: Final = 8
-"""Steps of steady growth at the rate of a replaced worker that count as a leak."""
+"""The number of steps of steady growth, at the rate seen in a replaced worker, that confirm a
+leak."""
 MAX_STEPS: Final = 30
-"""Steps within which any other growth has to use up its resource."""
+"""The number of steps within which any other growth must exhaust its resource to count as a
+leak."""
 THREADS_END_S: Final = 3.0
-"""Wall seconds that threads get to end by themselves."""
+"""The wall-clock seconds to wait for threads to finish by themselves."""
 NOISE: Final = Usage(threads=0, descriptors=0, memory=16 << 10)
 _ALPHABETS: Final = (b"0123456789", b"abcdefghijklmnopqrstuvwxyz", b"ABCDEFGHIJKLMNOPQRSTUVWXYZ")
 _SIMILAR: Final = {byte: alphabet for alphabet in _ALPHABETS for byte in alphabet}
 
 
 class Leak(NamedTuple):
-    """A confirmed leak, and a smaller input that shows it; empty if none was found."""
+    """A confirmed leak.
+
+    `smaller` is a smaller input that reproduces it, or empty if none was found.
+    """
 
     failure: Failure
     smaller: bytes
@@ -52,7 +60,7 @@ class _Growth:
 
 
 class Probe:
-    """The state of one probe. `record` is called with each input before it is executed."""
+    """One attempt to confirm a leak. `record` is called with each input before it is executed."""
 
     def __init__(self, loaded: Loaded, record: Callable[[bytes], None]) -> None:
         self._loaded = loaded
@@ -64,7 +72,9 @@ class Probe:
         self._threads = self._base.threads
 
     def run(self, data: bytes) -> Leak | None:
-        """Return the leak that the repeated inputs in `data` show; None if they show none."""
+        """Repeat the inputs in `data`, and return the leak that they cause, or None if they cause
+        none.
+        """
         inputs, expected = input_sequences.split(data), input_sequences.expected(data)
         assert expected is not None, "only repeated inputs are probed"
         resource.every = resource.NEVER
@@ -88,7 +98,10 @@ class Probe:
         return None
 
     def execute(self, data: bytes) -> None:
-        """Execute a copy of one input, so that keeping it takes memory, and ignore its failure."""
+        """Execute one input and ignore its failure.
+
+        The check gets a copy, so that retaining the input uses memory.
+        """
         self._executions += 1
         self._record(data)
         try:
@@ -104,14 +117,18 @@ class Probe:
         return self._executions
 
     def _limit_memory(self) -> None:
-        """Leave room for the leak, and for finding its line."""
+        """Raise the memory limit enough for the leak to grow and for its source line to be
+        traced."""
         limits.lift_memory_limit()
         limits.limit_memory(3 * self._loaded.check.memory_mib + 256)
 
     def _follow(
         self, stream: Iterator[bytes], expected: input_sequences.Expected
     ) -> _Growth | None:
-        """Execute until a resource is used up or nothing grows steadily; return what leaks."""
+        """Execute inputs until a resource is exhausted or nothing grows steadily.
+
+        Return the leaking resource and its rate, or None.
+        """
         first = self._executions
         points = [(first, self._precise())]
         for step in range(1, MAX_STEPS + 1):
@@ -134,13 +151,16 @@ class Probe:
         return None
 
     def _fills_up(self, rates: dict[str, float], executions: float) -> bool:
-        """Return whether a resource would be used up after so many more executions."""
+        """Return whether a resource would be exhausted after `executions` more executions."""
         now = self._meter.read()
         later = {name: getattr(now, name) + int(rate * executions) for name, rate in rates.items()}
         return self._full(now._replace(**later)) is not None
 
     def _step(self, stream: Iterator[bytes]) -> str | None:
-        """Execute for one step; return the name of a resource as soon as it is used up."""
+        """Execute inputs for one step.
+
+        Return the name of a resource as soon as it is exhausted, or None.
+        """
         cpu_s, wall_s = time.process_time() + STEP_S, time.monotonic() + WAITING * STEP_S
         batch = 1
         while time.process_time() < cpu_s and time.monotonic() < wall_s:
@@ -159,7 +179,9 @@ class Probe:
         return None
 
     def _make_room_for_threads(self, now: Usage, before: Usage) -> None:
-        """Do not count the stacks of new threads as memory, or a bounded pool would be a leak."""
+        """Exclude the stacks of new threads from memory growth, so that a bounded pool is not a
+        leak.
+        """
         self._threads = now.threads
         self._base = self._base._replace(memory=self._base.memory + now.memory - before.memory)
         self._limit_memory()
@@ -176,7 +198,9 @@ class Probe:
         return self._full(self._meter.read(), 3 / 4)
 
     def _precise(self) -> Usage:
-        """Return the usage with allocated bytes as memory; address space grows in large steps."""
+        """Return the usage with memory as allocated bytes, because address space grows in large
+        steps.
+        """
         gc.collect()
         return self._meter.read()._replace(memory=leak_site.allocated_bytes())
 

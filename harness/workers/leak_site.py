@@ -1,4 +1,4 @@
-"""Finds the line of the code under test that allocates what leaks, and an input that reaches it."""
+"""Finds the source line that allocates a leaking resource, and an input that reaches that line."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.failures.failure import Frame
 
 WINDOW_S: Final = 3.0
-"""Wall seconds after which one series of traced executions ends."""
+"""The wall-clock seconds after which one series of traced executions ends."""
 DEPTH: Final = 16
 LEAKED: Final = 4
-"""Descriptors or threads that are followed to their lines."""
+"""The number of leaked descriptors or threads to trace back to their source lines."""
 MALLOC_EXECUTIONS: Final = 500
 BLOCK_BYTES: Final = 64
-"""Typical size of one of Python's small objects, of which it reports only the number."""
+"""The typical size of a small Python object. Python reports only the number of these objects."""
 _TOOLS: Final = (
     *(
         "/fuzzfarm/harness/",
@@ -48,7 +48,7 @@ class Site(NamedTuple):
 
 
 class _MallocInfo(ctypes.Structure):
-    """`struct mallinfo2` of glibc."""
+    """The `struct mallinfo2` of glibc."""
 
     _fields_ = (("values", ctypes.c_size_t * 10),)
 
@@ -59,7 +59,7 @@ if _mallinfo is not None:
 
 
 def malloc_bytes() -> int:
-    """Return the bytes in use from `malloc`; 0 if the C library does not report them."""
+    """Return the bytes in use from `malloc`, or 0 if the C library does not report them."""
     values = _mallinfo().values if _mallinfo is not None else [0] * 10
     return int(values[4] + values[7])  # mapped blocks, and blocks on the heap
 
@@ -70,7 +70,10 @@ def allocated_bytes() -> int:
 
 
 class Finder:
-    """Traces further executions of a stream of inputs. `own` are the modules of the subject."""
+    """A tracer that executes more inputs from a stream to locate a leak.
+
+    `own` lists the subject's modules.
+    """
 
     def __init__(
         self, execute: Callable[[bytes], None], stream: Iterator[bytes], own: tuple[str, ...]
@@ -83,9 +86,10 @@ class Finder:
         self._is_tested = {getattr(module, "__file__", None): True for module in modules}
 
     def find(self, name: str, executions: int, rate: float) -> Site | None:
-        """Return where a resource leaks, after so many executions at this rate.
+        """Return where resource `name` leaks, given that it grew at `rate` over `executions`
+        executions.
 
-        None means that no line of the code under test accounts for the growth.
+        Return None if no line of the code under test accounts for the growth.
         """
         if name in _FOLDERS:
             found = self._of_handles(_FOLDERS[name])
@@ -116,7 +120,9 @@ class Finder:
         return self._is_tested[file]
 
     def _of_objects(self, executions: int) -> tuple[Line, bytes] | None:
-        """Return the line whose Python objects grew most between two windows."""
+        """Return the line whose Python objects grew most between two series of executions, and the
+        input that added the most memory.
+        """
         by_input: collections.Counter[bytes] = collections.Counter()
         sizes: list[collections.Counter[Line]] = []
         tracemalloc.start(DEPTH)
@@ -144,7 +150,8 @@ class Finder:
         return sizes
 
     def _of_malloc(self, executions: int, rate: float) -> tuple[Line, bytes] | None:
-        """Return the line after which the most memory of native code stays in use."""
+        """Return the line that leaves the most `malloc` memory in use, and an input that runs
+        it."""
         allocations: list[tuple[Line | None, int]] = []
         inputs: dict[Line | None, bytes] = {}
         last, done, data = malloc_bytes(), 0, b""
@@ -171,7 +178,9 @@ class Finder:
         return None
 
     def _of_handles(self, folder: str) -> tuple[Line, bytes] | None:
-        """Return the line that made most of the descriptors or threads that stay."""
+        """Return the line that created the most leaked descriptors or threads, and an input that
+        runs it.
+        """
         known = _entries(folder, set())
         origins: dict[str, tuple[Line, bytes]] = {}
         data = b""
@@ -214,7 +223,10 @@ class Finder:
         finished(None)
 
     def _calls_at(self, line: Line, data: bytes) -> tuple[Frame, ...]:
-        """Execute an input, and return the calls that lead to a line; none if it does not run."""
+        """Execute an input, and return the call stack at a line.
+
+        The stack is empty if the line does not run.
+        """
         frames: list[Frame] = []
 
         def event(frame: FrameType, _kind: str, _argument: object) -> Any:
@@ -237,7 +249,9 @@ class Finder:
 
 
 def _release(allocations: list[tuple[Line | None, int]], size: int) -> None:
-    """Cancel freed bytes against a recent allocation of that size, or else the latest ones."""
+    """Subtract freed bytes from a recent allocation of that size, or else from the latest
+    allocations.
+    """
     for back in range(1, min(len(allocations), 32) + 1):
         if abs(allocations[-back][1] - size) <= size // 16:
             del allocations[-back]

@@ -1,6 +1,6 @@
 """Watches a worker for resources that grow with its executions, and ends it before they run out.
 
-The worker only raises a suspicion. A clean process decides whether it is a leak (`leak_probe`).
+The worker only reports a suspected leak. A clean process confirms it (see `leak_probe`).
 """
 
 from __future__ import annotations
@@ -22,28 +22,34 @@ from fuzzfarm.targets.support.unpatched import unpatched
 from fuzzfarm.targets.toolkit import input_sequences
 
 FULL, NEARLY_FULL = 7 / 8, 1 / 2
-"""Shares of the room at which a worker is replaced: always, and if an execution fails."""
+"""The fractions of a resource's headroom at which a worker is replaced.
+
+`FULL` always applies, and `NEARLY_FULL` applies after a failing execution.
+"""
 SUSPICIOUS: Final = Usage(threads=16, descriptors=32, memory=4 << 20)
-"""Growth within one doubling of the executions from which on steady growth is examined."""
+"""The minimum growth, while the number of executions doubles, that may be reported as a leak."""
 LOOK_EVERY: Final = 64
-"""Executions between two measurements, in the engines that call `before_execution`."""
+"""The number of executions between two measurements, in the engines that call
+`before_execution`."""
 MAX_FAILURES: Final = 20
-"""Failures in a nearly full worker after which it is replaced, although it grows no further."""
+"""The number of failures after which a nearly full worker is replaced even if it has stopped
+growing.
+"""
 RECENT: Final = 200
 MAX_RECENT_BYTES: Final = 1 << 18
 SHORTAGES: Final = (MemoryError, OSError, RuntimeError)
-"""Errors with which Python reports that it gets no memory, descriptor or thread."""
+"""The errors with which Python reports that it cannot get memory, a descriptor or a thread."""
 
 
 class LeakWatch:
-    """Compares the usage with samples that are taken whenever the executions have doubled."""
+    """A monitor that compares resource usage with samples taken each time the executions double."""
 
     def __init__(self, channel: Channel, folder: pathlib.Path) -> None:
         self._channel = channel
         self._folder = folder
         self._meter = resource_usage.Meter()
         self._spare = os.open(os.devnull, os.O_RDONLY)
-        """A descriptor that is given up when one is needed for the report."""
+        """A reserved descriptor, which is closed when the report needs a free one."""
         self._samples: list[tuple[int, Usage]] = []
         self._room = Usage(0, 0, 0)
         self._executions = self._failures = 0
@@ -57,7 +63,10 @@ class LeakWatch:
     def follow(
         self, recent: Sequence[bytes], count: Callable[[], int], before_leaving: Callable[[], None]
     ) -> None:
-        """Use an engine's own latest inputs and count of executions; the engine calls `look`."""
+        """Use an engine's own recent inputs and execution count.
+
+        The engine must then call `look` itself.
+        """
         self._recent, self._count, self._before_leaving = recent, count, before_leaving
         self.look()
 
@@ -73,7 +82,9 @@ class LeakWatch:
             self._latest.append(data)
 
     def look(self) -> None:
-        """Measure between two executions; end this process if a resource is about to run out."""
+        """Measure usage between two executions, and exit this process if a resource is about to run
+        out.
+        """
         now, executions = self._meter.read(), self._count()
         if not self._samples:
             limit = resource.getrlimit(resource.RLIMIT_AS)[0]
@@ -85,12 +96,14 @@ class LeakWatch:
             self._suspect_steady_growth()
 
     def after_failure(self) -> None:
-        """End this process if the failure probably comes from a shortage that has built up."""
+        """Exit this process if the failure was probably caused by a leak that has exhausted a
+        resource.
+        """
         if self._samples and self._used_up(self._meter.read(), NEARLY_FULL):
             self._leave_if_growing(NEARLY_FULL, failed=True)
 
     def _used_up(self, now: Usage, share: float) -> str | None:
-        """Return the name of a resource that has grown by this share of its room."""
+        """Return the name of a resource that has used this fraction of its headroom, or None."""
         grown = now.since(self._samples[0][1])
         names = (
             name
@@ -105,7 +118,7 @@ class LeakWatch:
     def _leave_if_growing(self, share: float, *, failed: bool) -> None:
         name = self._growing(share)
         if name is not None:
-            gc.collect()  # garbage is no leak
+            gc.collect()  # uncollected garbage is not a leak
             name = self._growing(share)
         if name is None and failed:
             self._failures += 1
@@ -125,9 +138,10 @@ class LeakWatch:
         os._exit(last_input.REPLACED)
 
     def _growing(self, share: float) -> str | None:
-        """Return a used-up resource that also grew in the later half of the executions.
+        """Return the name of an exhausted resource that also grew in the later half of the
+        executions.
 
-        A subject that loads something large at its first call does not grow.
+        This excludes a subject that only loads something large on its first call.
         """
         now, half = self._meter.read(), self._count() // 2
         name = self._used_up(now, share)
@@ -138,7 +152,9 @@ class LeakWatch:
         return name if 4 * later >= total else None
 
     def _suspect_steady_growth(self) -> None:
-        """Report once if the growth for each execution did not fall over the last doublings."""
+        """Report a suspected leak, once, if the growth per execution held up over the last two
+        doublings.
+        """
         if self._has_suspected or len(self._samples) < 4:
             return
         (first, a), (second, b), (third, c) = self._samples[-3:]
@@ -166,10 +182,10 @@ class LeakWatch:
 
 
 watch: LeakWatch | None = None
-"""The watch of this process; None unless it is a fuzzing worker."""
+"""The leak monitor of this process, or None if the process is not a fuzzing worker."""
 
 
 def start(channel: Channel, folder: pathlib.Path) -> None:
-    """Start watching this process, which records its last input in `folder` already."""
+    """Start watching this process, which must already record its last input in `folder`."""
     global watch  # noqa: PLW0603 - the resources belong to the whole process
     watch = LeakWatch(channel, folder)

@@ -1,4 +1,4 @@
-"""The life of a worker: it loads its job, and an engine runs the check until told to stop."""
+"""The lifecycle of a worker: it loads its job, and an engine runs the check until it is stopped."""
 
 from __future__ import annotations
 
@@ -40,20 +40,23 @@ BROKE = 70
 
 
 class Engine(Protocol):
-    """What runs executions in this process; it says `ready` when the first one begins."""
+    """The fuzzing loop of a worker. It sends `Ready` when the first execution starts."""
 
     def fuzz(self) -> None:
-        """Run until SIGTERM, or until `executions` are done."""
+        """Fuzz until SIGTERM arrives or `Spec.executions` executions are done."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Drive:
-    """How an engine is made, and how it changes the source of what is instrumented."""
+    """The worker side of an engine: its factory, and its optional rewrite of instrumented source
+    code.
+    """
 
     make: Callable[[Spec, Channel, Loaded], Engine]
     rewrite: Rewrite | None = None
     probe: Callable[[Spec, Callable[[], object]], None] | None = None
-    """Calls a function with the engine's hooks in place; see `probe`."""
+    """A function that calls its argument with the engine's hooks installed; see the module
+    `probe`."""
 
 
 def drive_of(module: str) -> Drive:
@@ -63,7 +66,10 @@ def drive_of(module: str) -> Drive:
 
 
 def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
-    """Fuzz in this process, which ends with it; returns an exit code when fuzzing cannot be."""
+    """Fuzz in this process.
+
+    The engine normally exits the process; if fuzzing cannot start or continue, return an exit code.
+    """
     channel.say(Begun(os.getpid()))
     omissions.connect(channel)
     import_time.connect(channel)
@@ -78,21 +84,26 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     except FarmError as error:
         hint = f": correct {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
         channel.say(Refused(f"{error}{hint}", error.exit_code))
-    except Exception:  # our own bug: told apart from the subject's death
+    except Exception:  # our own bug must not look like a crash of the subject
         channel.say(Broke(traceback.format_exc()))
         return BROKE
     return 0
 
 
 def refuse(error: BaseException, channel: Channel) -> None:
-    """End this job if the error is a check's word that it cannot go on."""
+    """If the error is a FarmError, by which a check reports that it cannot continue, send it and
+    exit.
+    """
     if isinstance(error, FarmError):
         channel.say(Refused(str(error), error.exit_code))
         os._exit(0)
 
 
 def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
-    """What the job calls, its subject instrumented; None when it was refused, which is said."""
+    """Load the job with its subject instrumented.
+
+    If the job is rejected, report that and return None.
+    """
     write_faults(spec)
     confinement.begin_loading(spec)
     exclusions.configure(spec.uninstrumented, spec.folder)
@@ -119,7 +130,8 @@ def _modules_of(is_own: Callable[[str], bool]) -> tuple[str, ...]:
 
 
 def expect_imports(spec: Spec) -> None:
-    """Add the words of the subject's modules that are imported from now on to the vocabulary."""
+    """Arrange for words from subject modules that are imported later to be added to the
+    dictionary."""
     known = set(sources)
 
     def learn() -> None:
@@ -132,7 +144,7 @@ def expect_imports(spec: Spec) -> None:
 
 
 def hooks() -> Hooks:
-    """What the code of the subject tells here: who counts for atheris has to know how."""
+    """Return the instrumentation hooks that work with the installed atheris and Python."""
     if not sys_monitoring.has_atheris():
         return CALLS
     if patcher.IS_KNOWN and coverage.shows_counters():
@@ -145,12 +157,12 @@ _fault_fd = -1
 
 
 def write_faults(spec: Spec) -> None:
-    """Have a native death write its stack into the folder of this job.
+    """Make a fatal signal write the Python stack to `fault.txt` in the folder of this job.
 
-    It is never switched off in between: subjects that handle signals themselves, as engines of
-    WebAssembly do, build on the handlers that they found.
+    The handler is never disabled between jobs. Subjects that handle signals themselves, such as
+    WebAssembly runtimes, chain to the handlers that were installed before theirs.
     """
-    global _fault_fd  # noqa: PLW0603 - there is one handler in a process
+    global _fault_fd  # noqa: PLW0603 - a process has only one handler
     path = pathlib.Path(spec.folder) / "fault.txt"
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
     if _fault_fd < 0:

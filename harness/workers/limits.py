@@ -1,4 +1,4 @@
-"""What the operating system enforces on a child: memory, core files, death of the parent."""
+"""The limits that the kernel enforces on a child: memory, core files, and exit with the parent."""
 
 from __future__ import annotations
 
@@ -14,23 +14,28 @@ _limits_address_space = True
 
 def configure(memory_limit: str) -> None:
     """Choose the kind of memory limit. The supervisor enforces a `resident` one from outside."""
-    global _limits_address_space  # noqa: PLW0603 - a limit holds for the whole process
+    global _limits_address_space  # noqa: PLW0603 - a limit applies to the whole process
     _limits_address_space = memory_limit == "address-space"
 
 
 def die_with_parent() -> None:
-    """Ask Linux to kill this process when the supervisor dies, and notice if it already did."""
+    """Ask Linux to kill this process when its parent dies.
+
+    Exit if the parent dies during this call.
+    """
     parent = os.getppid()
     ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
-    # A supervisor that died even before is noticed at the first message. Process 1 is no sign of
-    # it: in a container the supervisor is process 1.
+    # A supervisor that died earlier is noticed at the first message. A parent PID of 1 does not
+    # prove its death, because in a container the supervisor is process 1.
     if os.getppid() != parent:
         os._exit(0)
 
 
 def orders_apart() -> int:
-    """Descriptor of what comes by standard input, which is at its end from now on: code under test
-    that reads it must neither wait nor take what is meant for this process."""
+    """Move stdin to a new descriptor and return it, leaving /dev/null as stdin.
+
+    Code under test that reads stdin must neither block nor consume the supervisor's commands.
+    """
     orders = os.dup(0)
     nothing = os.open(os.devnull, os.O_RDONLY)
     os.dup2(nothing, 0)
@@ -39,7 +44,7 @@ def orders_apart() -> int:
 
 
 def no_core_file() -> None:
-    """A native death is expected; its core file is not."""
+    """Disable core files, because native crashes are expected during fuzzing."""
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 
@@ -50,9 +55,11 @@ def lift_memory_limit() -> None:
 
 
 def limit_memory(more_mib: int) -> None:
-    """Bound the address space to what is mapped now and `more_mib` MiB; beyond: MemoryError.
+    """Limit the address space to its current size plus `more_mib` MiB. Allocations beyond that
+    raise MemoryError.
 
-    Only the soft limit changes: a server that this process starts may have more (`world/process`).
+    Only the soft limit changes, so a server that this process starts can raise it
+    (`world/process`).
     """
     if not _limits_address_space:
         return

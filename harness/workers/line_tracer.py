@@ -1,8 +1,9 @@
-"""Runs the inputs of one job under coverage.py, each once: what of the subject do they reach?
+"""Runs each input of a job once under coverage.py, to measure which lines of the subject it
+reaches.
 
-The arguments are a spec file, whose `inputs` are files, and the data file to write. What an input
-raises is not our business here; one that does not end is interrupted. A suite that is given no
-inputs runs its explicit examples.
+The arguments are a specification file, whose `inputs` are paths, and the coverage data file to
+write. Exceptions are ignored, and an input that hangs is interrupted. A suite without inputs runs
+its explicit examples.
 """
 
 from __future__ import annotations
@@ -36,7 +37,10 @@ _SCRIPTS = frozenset(("setup.py", "noxfile.py"))
 
 
 class _TooLongError(BaseException):
-    """An input took the time that the check allows; no `except Exception` keeps it."""
+    """An input exceeded its time limit.
+
+    This is a BaseException, so `except Exception` misses it.
+    """
 
 
 def _interrupt(_number: int, _frame: object) -> None:
@@ -87,7 +91,7 @@ def main(arguments: list[str]) -> int:
 
 
 def _run(spec: Spec, loaded: Loaded) -> int:
-    """Run the inputs, and return how many of them were for this job."""
+    """Run the inputs, and return how many of them belong to this job."""
     folder = pathlib.Path(spec.folder)
     confinement.begin_executing(spec, folder)
     inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
@@ -102,7 +106,7 @@ def _run(spec: Spec, loaded: Loaded) -> int:
         signal.setitimer(signal.ITIMER_VIRTUAL, 3 * loaded.check.timeout_s)
         try:
             loaded.run(data, loaded.adapter)
-        except BaseException:  # a crash is for runs to find; here it covers as well
+        except BaseException:  # a failing input still counts towards coverage
             continue
         finally:
             signal.setitimer(signal.ITIMER_VIRTUAL, 0)
@@ -118,7 +122,10 @@ def _explicit_examples(loaded: Loaded) -> Iterator[bytes]:
 
 
 def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
-    """Write the data of the project's code. Tests count only if they ran no other code of it."""
+    """Save the coverage of the project's code.
+
+    Test files are included only if no other code ran.
+    """
     from coverage import CoverageData
 
     measured, project = tracer.get_data(), Project(str(suite.root))

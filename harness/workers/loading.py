@@ -1,4 +1,4 @@
-"""Loads what a spec names: the check, the subject and the mutator, instrumented or not."""
+"""Loads the check, subject and mutator of a job specification, with or without instrumentation."""
 
 from __future__ import annotations
 
@@ -31,25 +31,25 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.pytest.suite import TestSuite
 
 PYTEST = "fuzzfarm.targets.pytest"
-"""The target of people's own suites."""
+"""The package of the target that runs users' own pytest suites."""
 BYTES_LOADER = "fuzzfarm.harness.engines.bytes_loader:load_function"
 """The loader of checks that are functions of bytes."""
 Mutate = Callable[[bytes, int, random.Random], bytes]
 
 
 class Tells(Protocol):
-    """What runs stored test cases, as `Case` does."""
+    """The interface of an object that runs stored Hypothesis test cases, such as `Case`."""
 
     def run(self, stored: bytes, subject: object, /) -> None:
-        """Run one; what the test raises escapes."""
+        """Run one test case, and let the test's exceptions propagate."""
 
     def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
-        """Run one, and say line by line what runs."""
+        """Run one test case, and pass the callback a line for each thing that the test does."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Loaded:
-    """Objects that a worker calls."""
+    """The loaded objects of a job, which a worker calls."""
 
     check: Check
     subject: Subject
@@ -64,7 +64,7 @@ class Loaded:
 
     @property
     def own(self) -> tuple[str, ...]:
-        """Module prefixes whose frames name a crash."""
+        """The prefixes of the subject's modules, whose stack frames identify a crash."""
         return self.subject.instrument
 
 
@@ -90,11 +90,14 @@ def load_job(
     hooks: Hooks = CALLS,
     on_project: Callable[[TestSuite], None] | None = None,
 ) -> Loaded:
-    """Import in the right order: instrumentation, subject, check. `rewrite` changes the source of
-    what is instrumented; `hooks`: what it tells. `on_project` is called with a suite once its root
-    is known, before any of the project's code is imported.
+    """Install the instrumentation, import the subject and then load the check.
 
-    FarmError when the check or the adapter cannot be loaded; MissingError when a package is absent.
+    `rewrite` transforms the source of instrumented modules, and `hooks` selects how instrumented
+    code reports coverage. `on_project` is called with a suite once its root is known, before any of
+    the project's code is imported.
+
+    Raise FarmError if the check or the adapter cannot be loaded, and MissingError if a package is
+    not installed.
     """
     old_names.serve()
     forks.install()
@@ -102,7 +105,7 @@ def load_job(
     limits.configure(spec.memory_limit)
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = code_cache.folder()
-    if store is not None and spec.package != PYTEST:  # a suite has its own, which pytest reads
+    if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
         os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / "hypothesis"))
     package = importlib.import_module(spec.package)
     target: Target = package.TARGET
@@ -118,13 +121,13 @@ def load_job(
     request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
     loaded = loader(Loaded(check, subject, inputs, _never, adapter, None), request)
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
-        uncaught_errors.listen()  # again, since it may be a user's check that imports asyncio
+        uncaught_errors.listen()  # again, because a user's check may have imported asyncio
     forks.remember_handlers()
     return loaded
 
 
 def _adapter(subject: Subject, argument: str, where: str) -> Any:
-    """Return what the subject's adapter makes. Raise FarmError if it fails."""
+    """Call the subject's adapter and return its result. Raise FarmError if it fails."""
     make = cast("Callable[..., Any]", load(subject.adapter, where))
     try:
         adapter = awaiting.made(make(argument) if subject.argument else make())
@@ -135,7 +138,7 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
             f"{where} needs module {error.name}, which is not installed: "
             f"pip install {subject.package or error.name}"
         ) from error
-    except Exception as error:  # whatever the adapter raises, the user needs one line, not a trace
+    except Exception as error:  # the user needs one line, not a traceback
         raise FarmError(
             f"{where} cannot be made: {type(error).__name__}: {error}; see {subject.adapter}"
         ) from error

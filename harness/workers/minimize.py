@@ -1,11 +1,12 @@
-"""Tries candidates of a reduction: does each still fail with the wanted fingerprint?
+"""The minimizer's child process, which tests whether candidates fail with the wanted fingerprint.
 
-This process, the *warden*, imports the subject and never runs a candidate itself. A fork of it, the
-*tester*, runs whole batches in one process, which is fast; when one kills it, or hangs in C code,
-the warden says whether that was the wanted death and a new fork goes on behind it. Where a process
-must be clean, the warden forks once per candidate instead. Batches come in binary on stdin into
-memory that all forks share, so that nothing is lost with a process; answers are JSON lines on the
-channel. Which candidates are worth trying is the business of whoever asks.
+This process, the *warden*, imports the subject and never runs a candidate itself. Its fork, the
+*tester*, runs whole batches in one process, which is fast. If a candidate kills the tester or hangs
+in C code, the warden decides whether that was the wanted crash, and a new fork continues with the
+next candidate. When a clean process is required, the warden forks once per candidate instead.
+
+Batches arrive in binary on stdin and are read into memory that all forks share, so they survive the
+death of a fork. Replies are JSON lines on the channel. The parent process chooses the candidates.
 """
 
 from __future__ import annotations
@@ -49,24 +50,24 @@ from fuzzfarm.targets.toolkit import input_sequences, resource
 
 BROKE = 70
 LATE = "late"
-"""Second argument: import the subject in each fork, not before."""
+"""The optional second argument, which makes each fork import the subject instead of the warden."""
 NEVER = 1 << 62
-"""Executions of which one is measured, if none is to be."""
+"""A measuring interval, in executions, so large that no execution is measured."""
 MAX_OTHERS = 64
-"""Other fingerprints that one process speaks of."""
+"""The maximum number of other fingerprints that one process reports."""
 PASSED, WANTED, OTHER = range(3)
-"""What became of a candidate."""
+"""The verdicts on a candidate: it passed, caused the wanted crash, or caused another crash."""
 LEAVING = BUSY + 1
-"""Places in the shared numbers beside those of the vigil: the tester ends by order."""
+"""The index in the shared counters of the flag that a fork sets when it exits normally."""
 VERDICT = BUSY + 2
-"""What became of the candidate of the last clean process."""
+"""The index in the shared counters of the verdict from the last clean process."""
 
 
 class Warden:
-    """Forks whatever runs candidates, and speaks for those that cannot any more.
+    """The process that forks the runners of candidates, and reports the verdict when a fork dies.
 
-    `loaded` is None when a process that has imported the subject cannot be forked: then each fork
-    imports it anew.
+    `loaded` is None if a process that has imported the subject cannot be forked. Each fork then
+    imports the subject itself.
     """
 
     def __init__(self, loaded: Loaded | None, spec: Spec, channel: Channel, orders: int) -> None:
@@ -90,7 +91,7 @@ class Warden:
         self._others: dict[str, int] = {}
 
     def serve(self) -> None:
-        """Carry out orders until none are left."""
+        """Execute commands until the supervisor closes the pipe."""
         while (batch := self._receive()) is not None:
             if batch.order == TRY:
                 self._try(batch)
@@ -98,7 +99,10 @@ class Warden:
                 self._try_apart(batch)
 
     def _receive(self) -> Batch | None:
-        """The next order for whoever reads; None at their end."""
+        """Read the next command, in the warden or in a tester.
+
+        Return None when the pipe is closed.
+        """
         header = read_into(memoryview(bytearray(HEADER.size)), self._orders)
         if header is None:
             return None
@@ -117,7 +121,10 @@ class Warden:
     # Many candidates in one process
 
     def _try(self, batch: Batch | None) -> None:
-        """Let a tester try the batch and those to come; a death is a verdict like any other."""
+        """Fork a tester for this batch and the following ones.
+
+        If the tester dies, treat that as the candidate's verdict and fork a new tester.
+        """
         start = 0
         while batch is not None:
             self._shared[BUSY] = self._shared[LEAVING] = 0
@@ -141,12 +148,14 @@ class Warden:
                 return
 
     def _current(self) -> Batch:
-        """The batch that the tester was at when it died."""
+        """Return the batch that the tester was running when it died."""
         numbers = self._shared
         return Batch(self._memory, tuple(numbers[at] for at in range(8, 13)))
 
     def _test(self, batch: Batch | None, start: int) -> None:
-        """The tester: its first batch from `start` on, then whatever is ordered."""
+        """Act as the tester: run the first batch from index `start`, then each `TRY` batch that
+        follows.
+        """
         limits.limit_memory(self._memory_mib)
         _silence()
         probe = self._probe()
@@ -179,11 +188,12 @@ class Warden:
         return None, index + 1
 
     def _after_death(self, batch: Batch, index: int, code: int, hung: bool) -> int:
-        """What the death of the tester says of the candidate that it was at."""
+        """Return the verdict on the candidate that the tester was running when it died."""
         data = batch.one(index)
         mark, failure = self._of_death(code, hung)
         if failure.kind == "death" and self._want.fingerprint in (mark, self._refused(failure)):
-            # Was it our limit on memory? Whoever keeps crashes looks twice as well.
+            # Our memory limit may have caused the death. Check that with a second run, as the
+            # confirmation of a crash does.
             return self._apart(batch, index, data)
         if mark == self._want.fingerprint:
             return WANTED
@@ -220,7 +230,10 @@ class Warden:
     def _run_apart(
         self, batch: Batch, index: int, data: bytes, *, limited: bool
     ) -> tuple[int, bool]:
-        """How a clean process ended; `LEAVING` is set when it got to its end, with the verdict."""
+        """Run a candidate in a clean process, and return its exit code and whether it hung.
+
+        If the process finishes normally, it sets `LEAVING` and `VERDICT` in the shared counters.
+        """
 
         def run() -> None:
             if limited:
@@ -242,7 +255,7 @@ class Warden:
         memory_bytes = 0 if limited else 2 * self._memory_mib << 20
         return self._wait(self._fork(run), memory_bytes)
 
-    # Both
+    # Shared by both modes
 
     def _wait(self, pid: int, memory_bytes: int = 0) -> tuple[int, bool]:
         # A check may wait for a reply that never comes, and fail only then.
@@ -261,14 +274,17 @@ class Warden:
                 if self._loaded is None:
                     self._loaded = load_job(self._spec, instrumented=False)
                 run()
-            except BaseException:  # our own bug: told apart from the subject's death
+            except BaseException:  # our own bug must not look like a crash of the subject
                 self._channel.say(Broke(traceback.format_exc()))
                 code = BROKE
             os._exit(code)
         return pid
 
     def _probe(self) -> Callable[[bytes], str | None]:
-        """A function that runs one candidate and names its failure; call once per process."""
+        """Return a function that runs one candidate and returns the name of its failure, or None.
+
+        Call this once per process.
+        """
         loaded = self._loaded
         assert loaded is not None, "a fork has imported the subject"
         run, subject = loaded.run, loaded.adapter
@@ -287,7 +303,7 @@ class Warden:
                 run(data, subject)
                 if uncaught_errors.noted or threading.active_count() > len(threads):
                     uncaught_errors.settle(threads)
-            except BaseException as error:  # every escape is a verdict
+            except BaseException as error:  # every exception is a verdict
                 return error
             return None
 
@@ -305,7 +321,7 @@ class Warden:
             mark = None if by_message else known.get(path)
             if len(known) > MAX_PATHS:
                 known.clear()
-            if mark is None or mark == wanted:  # what is adopted is looked at in full
+            if mark is None or mark == wanted:  # never accept a candidate on a cached name
                 known[path] = mark = self._mark(from_exception(error))
             return mark
 
@@ -325,14 +341,16 @@ class Warden:
         return self._mark(failure), failure
 
     def _refused(self, failure: Failure) -> str:
-        """The mark of a death that would not have been without a limit on memory."""
+        """Return the name of a process crash that happens only under the memory limit."""
         return self._mark(Failure("memory", failure.type, frames=failure.frames))
 
     def _mark(self, failure: Failure) -> str:
         return self._want.name_of(failure, self._own)
 
     def _mention(self, batch: Batch, index: int, mark: str, size: int) -> None:
-        """Speak of another crash: when it is new here, and when an input is half as large."""
+        """Report a different crash if it is new to this process, or if its input is at most half as
+        large as before.
+        """
         best = self._others.get(mark)
         if (best is None and len(self._others) < MAX_OTHERS) or (best or 0) >= 2 * max(size, 1):
             self._others[mark] = size
@@ -343,7 +361,9 @@ class Warden:
 
 
 def _silence() -> None:
-    """What a subject prints a hundred thousand times must not fill the disk."""
+    """Discard stdout and stderr, so that output from many thousands of candidates cannot fill the
+    disk.
+    """
     nowhere = os.open(os.devnull, os.O_WRONLY)
     for fd in (1, 2):
         os.dup2(nowhere, fd)
@@ -358,8 +378,9 @@ def main(arguments: list[str]) -> int:
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     channel, orders = Channel(spec.event_fd), limits.orders_apart()
     loaded = None
-    # Before the subject: one that handles signals itself, as engines of WebAssembly do, comes
-    # first then, and its traps are no deaths. Enabling it again only changes the file.
+    # Enable this before importing the subject. A subject that handles signals itself, such as a
+    # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling
+    # faulthandler again only changes its output file.
     faulthandler.enable(all_threads=False)
     confinement.begin_loading(spec)
     if arguments[1:] != [LATE]:
@@ -368,7 +389,7 @@ def main(arguments: list[str]) -> int:
         except FarmError as error:
             channel.say(Refused(str(error), error.exit_code))
             return 0
-        if threading.active_count() > 1:  # forks would be without these threads
+        if threading.active_count() > 1:  # forks would lack these threads
             os.dup2(orders, 0)
             os.execv(sys.executable, [sys.executable, "-P", "-m", __spec__.name, *arguments, LATE])
     startup.loaded()

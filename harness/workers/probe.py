@@ -1,4 +1,4 @@
-"""Makes a replay process a probe: one that instruments the subject exactly as a worker does.
+"""Turns a replay process into a probe, which instruments the subject exactly as a worker does.
 
 The supervisor compares probes with different exclusions to find code that instrumentation breaks.
 """
@@ -15,7 +15,10 @@ from fuzzfarm.harness.workers.loading import Loaded
 
 
 def load(spec: Spec, channel: Channel) -> Loaded | None:
-    """Load the job as a worker of its engine does; None if it was refused, which is reported."""
+    """Load the job as a worker of its engine does.
+
+    If the job is rejected, report that and return None.
+    """
     loaded = lifecycle.load(lifecycle.drive_of(spec.probe), spec, channel)
     if loaded is not None and loaded.suite is not None:
         _fail_without_setup(loaded.suite)
@@ -23,7 +26,7 @@ def load(spec: Spec, channel: Channel) -> Loaded | None:
 
 
 def _fail_without_setup(suite: Any) -> None:
-    """Make it a failure that a test cannot be set up, which a replay would pass over."""
+    """Make a test whose setup fails raise an error. An ordinary replay would skip such a test."""
     usual = suite.turn
 
     def turn(*arguments: Any, **keywords: Any) -> Any:

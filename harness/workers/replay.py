@@ -1,11 +1,13 @@
-"""Runs inputs without coverage, each in a clean process of its own, with a worker's limits.
+"""Replays inputs without coverage, each in a clean process with the limits of a worker.
 
-This process imports the subject and never runs an input itself: for every request it forks, and
-the fork runs one input and ends. Requests are JSON lines on stdin (`job`, `check`, `input`,
-`folder`, `limited`: whether memory is, `spare`: whether the outline has such steps), answers go to
-the channel: `began` with the fork's pid, `outcome` unless it died, then `ended` with its code. A
-subject that starts threads when imported cannot be forked: then this process runs one input itself
-and ends. With `Spec.probe` the subject is instrumented after all; see `probe`.
+This process imports the subject and forks once per request. The fork runs one input and exits.
+Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folder`, `limited`
+(whether to limit memory) and `spare` (whether the outline should include spare steps). Replies go
+to the channel: `Begun` with the fork's PID, `Outcome` unless the fork died, and `Ended` with its
+exit code.
+
+If the subject starts threads on import, this process cannot be forked, so it runs one input itself
+and exits. If `Spec.probe` is set, the subject is instrumented; see the module `probe`.
 """
 
 from __future__ import annotations
@@ -37,17 +39,20 @@ from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
 
 BROKE = 70
 PROGRAM = "program.txt"
-"""What a test case of Hypothesis did, in the folder of its execution."""
+"""The file, in an execution's folder, with the steps that a Hypothesis test case performed."""
 NOTES = "notes.txt"
-"""The file in that folder with the notes of a check of bytes."""
+"""The file, in an execution's folder, with the notes of a check that takes bytes."""
 SMALLER = "smaller"
-"""File in that folder with a smaller input that shows the same leak; empty if there is none."""
+"""The file, in an execution's folder, with a smaller input that causes the same leak.
+
+It is empty if none was found.
+"""
 PROBE_LIMIT_S = 150.0
-"""Wall seconds that the search for a leak may take, in addition to the limit of one execution."""
+"""The wall-clock seconds that confirming a leak may take, in addition to one execution's limit."""
 
 
 def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
-    """Run one input in this process, which must be clean, and say how it ended."""
+    """Run one input in this process, which must be clean, and report the outcome."""
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
     confinement.begin_executing(spec, folder)
@@ -69,7 +74,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         try:
             run(data, loaded.adapter)
             uncaught_errors.settle(threads)
-        except BaseException as error:  # every escape is the outcome that was asked for
+        except BaseException as error:  # any exception is the requested outcome
             return error
         return None
 
@@ -83,7 +88,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if case is None:
             _record_notes(folder / NOTES)
         error = execute(data)
-    if isinstance(error, FarmError):  # the input is none that the check can take
+    if isinstance(error, FarmError):  # the check cannot accept this input
         channel.say(Refused(str(error), error.exit_code))
         return
     if error is None:
@@ -107,7 +112,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:
-    """Repeat the inputs of a row, and report whether they leak."""
+    """Repeat a sequence of inputs, and report whether they leak."""
     from fuzzfarm.harness.workers.leak_probe import Probe  # few replays need it
 
     memory = last_input.create(folder, len(row))
@@ -118,7 +123,8 @@ def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row:
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
         return
-    except MemoryError:  # one input fills all room, which is a crash of its own
+    # A single input exhausted the memory, which is a separate crash and not a leak.
+    except MemoryError:
         limits.lift_memory_limit()
         leak = None
     if leak is None:
@@ -135,8 +141,11 @@ def _record_notes(path: pathlib.Path) -> None:
 
 
 def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
-    """A function that runs a test case and writes what it does to `path`, line by line: it may be
-    the last. `spare`: whether the outline beside it has such steps."""
+    """Return a function that runs a test case and writes its steps to `path`.
+
+    Each line is flushed, because the process may die at any step. With `spare`, the outline that is
+    written to the same folder includes spare steps.
+    """
 
     def write(said: object, program: TextIO) -> None:
         if isinstance(said, outlines.Outline):
@@ -152,8 +161,10 @@ def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes,
 
 
 def serve(spec: Spec, channel: Channel, orders: int) -> None:
-    """Answer the requests that come by a descriptor, until it ends. FarmError when a check cannot
-    be loaded."""
+    """Answer requests from a descriptor until it is closed.
+
+    Raise FarmError if a check cannot be loaded.
+    """
 
     @functools.cache
     def load(check: str) -> Loaded:
@@ -198,7 +209,7 @@ def _run_and_leave(
         else:
             channel.say(Begun(os.getpid()))
         execute_one(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
-    except BaseException:  # our own bug: told apart from the subject's death
+    except BaseException:  # our own bug must not look like a crash of the subject
         channel.say(Broke(traceback.format_exc()))
         code = BROKE
     if not forked:
@@ -207,14 +218,15 @@ def _run_and_leave(
 
 
 def main(arguments: list[str]) -> int:
-    """Replay for the job in the spec file named by the only argument."""
+    """Serve replay requests for the job whose specification file is the only argument."""
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
     channel, orders = Channel(spec.event_fd), limits.orders_apart()
-    resource.every = 1  # the verdict of a replay is a function of the input alone
-    # Before the subject: one that handles signals itself, as engines of WebAssembly do, comes
-    # first then, and its traps are no deaths. Enabling it again only changes the file.
+    resource.every = 1  # measure every execution, so that the verdict depends only on the input
+    # Enable this before importing the subject. A subject that handles signals itself, such as a
+    # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling
+    # faulthandler again only changes its output file.
     faulthandler.enable(all_threads=False)
     try:
         serve(spec, channel, orders)

@@ -1,4 +1,4 @@
-"""Measures the threads, file descriptors and memory of this process, and how many it may have."""
+"""Measures the threads, file descriptors and memory of this process, and their limits."""
 
 from __future__ import annotations
 
@@ -8,14 +8,15 @@ from typing import Final, NamedTuple
 
 MAX_THREADS: Final = 256
 MAX_DESCRIPTORS: Final = 2048
-"""Growth that counts as exhaustion although the system allows more; no pool is that large."""
+"""The growth that counts as exhaustion even if the system allows more. No pool is this large."""
 NAMES: Final = {"threads": "threads", "descriptors": "file descriptors", "memory": "memory"}
 
 
 class Usage(NamedTuple):
-    """Amounts of each resource. `memory` is address space in bytes, which is what is limited.
+    """An amount of each resource. `memory` is in bytes of address space, to which the limit
+    applies.
 
-    Threads come first because each of them takes address space as well.
+    Threads come first because each thread also uses address space.
     """
 
     threads: int
@@ -28,7 +29,10 @@ class Usage(NamedTuple):
 
 
 class Meter:
-    """Reads the usage through descriptors that it keeps open, because none may be left later."""
+    """A reader of resource usage.
+
+    It keeps its descriptors open, because a leak may leave none free.
+    """
 
     def __init__(self) -> None:
         # A test may replace the module `os` with a fake file system.
@@ -49,13 +53,15 @@ class Meter:
 
 
 def room(base: Usage, memory_bytes: int) -> Usage:
-    """Return how much each resource may grow from `base`, given the room for memory."""
+    """Return how much each resource may grow from `base`, given that memory may grow by
+    `memory_bytes`.
+    """
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[0] - base.descriptors
     return Usage(MAX_THREADS, min(descriptors, MAX_DESCRIPTORS), memory_bytes)
 
 
 def per_execution(name: str, rate: float) -> str:
-    """Describe the growth of a resource for each execution.
+    """Describe the growth of a resource per execution.
 
     >>> per_execution("memory", 300_050.2), per_execution("descriptors", 0.4987)
     ('300,050 bytes per execution', '0.5 file descriptors per execution')

@@ -1,9 +1,10 @@
-"""Who runs next: weighted fair slices, a bonus for discovery, and a floor that nobody falls below.
+"""Chooses the next job to run, with weighted fair time slices and a bonus for new coverage.
 
-Every job has a virtual runtime: seconds that it ran, divided by its pull. The waiting job with the
-least is next (as in a completely fair scheduler). The pull is the check's weight times a bonus of
-1 to `BONUS`, by its share of the run's recent discoveries; a job whose share of the time fell below
-`FLOOR` of an equal, weighted share goes first whatever its bonus.
+Every job has a virtual runtime: the seconds that it has run, divided by its effective weight, or
+*pull*. The waiting job with the lowest virtual runtime runs next, as in Linux's completely fair
+scheduler. The pull is the check's weight times a bonus between 1 and `BONUS`, which grows with the
+job's recent discovery rate. A job that has received less than `FLOOR` of its weighted share of the
+time runs first, regardless of its bonus.
 """
 
 from __future__ import annotations
@@ -12,28 +13,30 @@ import dataclasses
 from collections.abc import Sequence
 
 FIRST_S = 0.08
-"""Seconds of a job's first turn, and the least that any lasts."""
+"""The length in seconds of a job's first time slice, which is also the minimum for any slice."""
 SLICE_S = 2.0
-"""Seconds that a job runs before another may take its place."""
+"""The seconds that a job runs before another job may take its worker slot."""
 BONUS = 3.0
 FLOOR = 0.5
 MEMORY = 0.7
-"""How much of the discovery rate of earlier slices still counts after one more slice."""
+"""The fraction of the earlier discovery rate that still counts after one more time slice."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Account:
-    """What one job used and found so far."""
+    """The time that one job has used so far, and its discovery rate."""
 
     weight: float = 1.0
     ran_s: float = 0.0
     virtual_s: float = 0.0
     rate: float = 0.0
-    """Discoveries per second, smoothed over slices."""
+    """The discoveries per second, smoothed over time slices."""
 
 
 def charge(account: Account, ran_s: float, discoveries: int, pull: float) -> Account:
-    """The account after a slice of `ran_s` seconds with so many discoveries, at this pull."""
+    """Return the account after a time slice of `ran_s` seconds with this many discoveries at this
+    pull.
+    """
     if ran_s <= 0:
         return account
     rate = MEMORY * account.rate + (1 - MEMORY) * discoveries / ran_s
@@ -46,7 +49,7 @@ def charge(account: Account, ran_s: float, discoveries: int, pull: float) -> Acc
 
 
 def pulls(accounts: Sequence[Account]) -> list[float]:
-    """Weight times discovery bonus, for each account."""
+    """Return the pull of each account: its weight times its discovery bonus."""
     best = max((account.rate for account in accounts), default=0.0)
     return [
         account.weight * (1.0 + (BONUS - 1.0) * (account.rate / best if best > 0 else 0.0))
@@ -55,7 +58,10 @@ def pulls(accounts: Sequence[Account]) -> list[float]:
 
 
 def pick(accounts: Sequence[Account], waiting: Sequence[int]) -> int | None:
-    """Index of the waiting job that runs next; None when none waits. Ties go to the first."""
+    """Return the index of the waiting job that runs next, or None if no job is waiting.
+
+    The lowest index wins a tie.
+    """
     if not waiting:
         return None
     total_s = sum(account.ran_s for account in accounts)

@@ -1,4 +1,4 @@
-"""The first steps of each program of the farm, which make its imports and its end cheap."""
+"""The first steps of each program of the farm, which speed up its imports and its exit."""
 
 from __future__ import annotations
 
@@ -10,16 +10,21 @@ from typing import Final
 from fuzzfarm.harness.instrumentation import code_cache
 
 YOUNG: Final = 50_000
-"""New objects between two collections of garbage: about as many as a program's imports make, which
-all stay."""
+"""The number of new objects between two garbage collections during start-up.
+
+It is about as many as a program's imports create, and those objects never become garbage.
+"""
 _USUAL: Final = gc.get_threshold()
 _FREEZES_ALL_DICTIONARIES: Final = sys.version_info >= (3, 14)
 
 
 def begin() -> None:
-    """Use kept code, and collect garbage seldom; to be called before any large import."""
+    """Enable the code caches and make garbage collection rare.
+
+    Call this before any large import.
+    """
     gc.set_threshold(YOUNG)
-    atexit.register(gc.freeze)  # or Python looks through all objects several times before it ends
+    atexit.register(gc.freeze)  # otherwise Python scans all objects several times at exit
     code_cache.keep()
     from fuzzfarm.harness.instrumentation import dataclass_cache
 
@@ -27,12 +32,15 @@ def begin() -> None:
 
 
 def loaded() -> None:
-    """Collect garbage as usual from now on, so that the subject takes no more memory than it would
-    elsewhere; what imports have made is left out."""
+    """Restore normal garbage collection, so that the subject uses no more memory than it would
+    elsewhere.
+
+    Objects created by imports are frozen and never scanned.
+    """
     entropy = sys.modules.get("hypothesis.internal.entropy")
     if entropy is not None and _FREEZES_ALL_DICTIONARIES:
-        # On its first use, Hypothesis asks the collector who holds its random numbers, and warns if
-        # that is frozen: an error in many suites.
+        # On first use, Hypothesis asks the garbage collector what refers to its random generator,
+        # and warns if the referrer is frozen. Many suites turn that warning into an error.
         with entropy.deterministic_PRNG():
             pass
     gc.freeze()

@@ -1,6 +1,7 @@
-"""Errors that nobody catches in a thread or an asyncio task: a program prints them and goes on.
+"""Turns uncaught exceptions in threads and asyncio tasks into failures. Python would only print
+them.
 
-They are noted when they come up, and raised where the input that was running ends.
+They are recorded when they occur, and raised when the current input finishes.
 """
 
 from __future__ import annotations
@@ -13,17 +14,17 @@ import time
 from typing import Any, Final
 
 PATIENCE_S: Final = 1.0
-"""Wall seconds that threads have to end behind an input that is replayed."""
+"""The wall-clock seconds that a replay waits for threads to finish after an input has run."""
 
 noted: Final[list[BaseException]] = []
-"""Errors since the last look, oldest first."""
+"""The errors recorded since the last `raise_first`, oldest first."""
 
 _usual: Final[dict[tuple[Any, str], Any]] = {}
 """The hooks that `listen` has replaced, by their owner and name."""
 
 
 def listen() -> None:
-    """Note such errors from now on. asyncio tells of a task's only if the subject uses it."""
+    """Start recording uncaught errors. Tasks are covered only if asyncio is already imported."""
     _replace(threading, "excepthook", _of_thread)
     loops: Any = sys.modules.get("asyncio.base_events")
     if loops is not None:
@@ -31,7 +32,9 @@ def listen() -> None:
 
 
 def stop_listening() -> None:
-    """Have such errors printed again, in a process that the code under test has forked."""
+    """Restore the hooks that print uncaught errors, in a process that the code under test has
+    forked.
+    """
     for (owner, name), usual in _usual.items():
         if getattr(owner, name) in (_of_thread, _of_task):
             setattr(owner, name, usual)
@@ -43,15 +46,17 @@ def _replace(owner: Any, name: str, hook: object) -> None:
 
 
 def raise_first() -> None:
-    """Raise the oldest error that was noted, and forget all."""
+    """Raise the oldest recorded error, and discard all others."""
     error = noted[0]
     noted.clear()
     raise error
 
 
 def settle(before: set[threading.Thread]) -> None:
-    """Let threads that are new since `before` end, as a program does, and tasks tell what became of
-    them."""
+    """Wait for non-daemon threads that are not in `before`, and raise the first uncaught error.
+
+    A garbage collection makes abandoned asyncio tasks report their exceptions first.
+    """
     end_s = time.monotonic() + PATIENCE_S
     for thread in set(threading.enumerate()) - before:
         if not thread.daemon:

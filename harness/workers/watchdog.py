@@ -1,9 +1,10 @@
-"""Watches executions from a periodic CPU-time signal, at no cost per execution.
+"""Detects hangs with a periodic CPU-time signal, which adds no cost to each execution.
 
-The timer counts the CPU seconds of this process (SIGVTALRM, beside libFuzzer's SIGALRM), so a
-slow machine makes no hang. A tick that finds the same execution as the tick before adds to its
-time; past the limit `Hang` is raised in the main thread, where the code hangs. What is just done
-then is luck: the function that hangs is the innermost one that did not return for half of the time.
+The timer counts the CPU time of this process, so a slow machine does not cause false hangs. It uses
+SIGVTALRM, because libFuzzer uses SIGALRM. A tick that finds the same execution as the previous tick
+adds to that execution's time. Past the limit, `Hang` is raised in the main thread, inside the
+hanging code. The function that runs at that moment is arbitrary, so the hang is attributed to the
+innermost function that did not return during the second half of the timeout.
 """
 
 from __future__ import annotations
@@ -20,20 +21,24 @@ from fuzzfarm.harness.instrumentation import preloaded
 from fuzzfarm.harness.workers.import_time import SILENCE_S, Patience
 
 TICK_S = 0.02
-"""CPU seconds between two looks; also the resolution of `slowest_s`."""
+"""The CPU seconds between two ticks, which is also the resolution of `slowest_s`."""
 SUSPECT_S = 0.04
-"""An execution that is this slow on the very path of a known hang is not waited for any longer."""
+"""The CPU seconds after which an execution on the call path of a known hang is interrupted
+early."""
 SWALLOWED = 3
-"""Code that caught so many `Hang`s in one execution will never end: from then on nothing is said,
-and whoever listens ends the process."""
+"""The number of `Hang` exceptions that one execution may catch before it is considered endless.
+
+The worker then stops sending messages, so that the supervisor kills it.
+"""
 
 
 class Watch:
-    """Looks at an execution counter and interrupts an execution that takes too long.
+    """A watchdog that polls an execution counter and interrupts an execution that takes too long.
 
-    `count` tells how many executions began; `inside` is the code object whose callees are the code
-    under test, but for those of the `outside` functions that it calls as well: a tick elsewhere
-    (mutation, bookkeeping) is never a hang. `on_tick` is called on every tick and must be quick.
+    `count` returns the number of executions that have started. The code under test is whatever the
+    code object `inside` calls, except for the functions in `outside`. A tick anywhere else, such as
+    in mutation or bookkeeping, never counts towards a hang. `on_tick` is called on every tick and
+    must be quick.
     """
 
     def __init__(
@@ -56,26 +61,34 @@ class Watch:
         self._slowest = 0
         self._patience = Patience()
         self._endless: list[FrameType] = []
-        """Calls under test, outermost first, that were there at every look since half of the
-        time."""
+        """The frames under test, outermost first, that were on the stack at every tick since half
+        of the timeout.
+        """
         self._paths: collections.Counter[str] = collections.Counter()
-        """Path (`_path`) → number of those looks that found the execution on it."""
+        """The number of those ticks that found the execution on each call path (see `_path`)."""
         self._known = dict(hang.split(" ", 1) for hang in known_hangs)
-        """Path (`_path`) of each hang that was waited for already, also by earlier workers → the
-        function that it is in."""
+        """The hanging function for the call path of each hang that this or an earlier worker has
+        waited for.
+        """
 
     @property
     def known_hangs(self) -> set[str]:
-        """Hangs that were waited for, in the form in which another watch takes them."""
+        """The hangs that have been waited for, in the format of the constructor's `known_hangs`."""
         return {f"{path} {function}" for path, function in self._known.items()}
 
     @property
     def slowest_s(self) -> float:
-        """CPU seconds of the slowest execution, in whole ticks; 0: none lasted a tick."""
+        """The CPU seconds of the slowest execution, in whole ticks.
+
+        It is 0 if none lasted a full tick.
+        """
         return self._slowest * TICK_S
 
     def start(self) -> None:
-        """Begin to look. SIGUSR1 makes the current execution a hang at once: it sleeps."""
+        """Start the timer.
+
+        SIGUSR1, which is sent to a sleeping execution, raises `Hang` immediately.
+        """
         signal.signal(signal.SIGVTALRM, preloaded.unobserved(self._tick))
         signal.signal(signal.SIGUSR1, preloaded.unobserved(self._force))
         signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
@@ -106,7 +119,7 @@ class Watch:
             self._see(frame)
             self._paths[path] += 1
         if used_s >= self._timeout_s or path in self._known:
-            if path not in self._known:  # the last look may be on a path that is seldom met again
+            if path not in self._known:  # the last tick may have hit a rare path
                 ((path, _),) = self._paths.most_common(1)
             self._known.setdefault(path, _name_of(self._endless[-1] if self._endless else frame))
             self._ticks, self._endless = 0, []
@@ -118,7 +131,7 @@ class Watch:
 
     def _force(self, _number: int, frame: FrameType | None) -> None:
         if self._raised < SWALLOWED and self._under_test(frame):
-            self._on_tick()  # a sign of life: the very next execution may sleep as well
+            self._on_tick()  # show progress, because the next execution may sleep too
             calls = list(self._calls(frame))
             if self._patience.excuses(calls, SILENCE_S):
                 return
@@ -127,7 +140,7 @@ class Watch:
             raise Hang(f"no end: it waits or sleeps{ENDLESS_IN}{_name_of(frame)}")
 
     def _see(self, frame: FrameType | None) -> None:
-        """Keep of the calls that were there at the last look those that still are."""
+        """Keep in `_endless` only the frames that are still on the stack."""
         calls = list(self._calls(frame))[::-1]
         if self._endless:
             pairs = zip(self._endless, calls, strict=False)
@@ -135,13 +148,13 @@ class Watch:
         self._endless = calls
 
     def _path(self, frame: FrameType | None) -> str:
-        """Which functions are running, in words that mean the same to the next worker."""
+        """Return a hash of the functions on the stack, which is the same in every worker."""
         codes = [call.f_code for call in self._calls(frame)]
         names = [f"{code.co_filename}:{code.co_qualname}" for code in codes]
         return hashlib.sha256("\n".join(names).encode()).hexdigest()
 
     def _calls(self, frame: FrameType | None) -> Iterator[FrameType]:
-        """The calls under test, innermost first."""
+        """Yield the frames of the code under test, innermost first."""
         while frame is not None and frame.f_code is not self._inside:
             yield frame
             frame = frame.f_back

@@ -1,7 +1,8 @@
-"""Brings the corpus to libFuzzer: a part before its first mutation, the rest while it mutates.
+"""Feeds the corpus to libFuzzer: one part before its first mutation, and the rest while it fuzzes.
 
-libFuzzer runs every file of its folders before it mutates anything. So they hold little at first;
-what is needed later is copied into the first of them, where libFuzzer looks once a second.
+libFuzzer runs every file in its corpus folders before it mutates anything, so those folders start
+almost empty. Inputs that are needed later are copied into the first folder, which libFuzzer rescans
+once a second.
 """
 
 from __future__ import annotations
@@ -22,56 +23,68 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.corpus_backlog import FIRST_S, Backlog, Item
 
 TAKEN_S: Final = 10.0
-"""CPU seconds after which libFuzzer has surely read a file that was put into its folder."""
+"""The CPU seconds after which libFuzzer has certainly read a file that was added to its folder."""
 
 
 class Intake:
-    """What one atheris worker takes from the store."""
+    """The state of one atheris worker's import of the shared corpus."""
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
         self.backlog = Backlog(spec, channel, max_size_bytes)
         self._folder = pathlib.Path(spec.corpus)
-        for old in self._folder.glob("?" * 64):  # an earlier fork's
+        for old in self._folder.glob("?" * 64):  # left by an earlier fork
             old.unlink(missing_ok=True)
         items = self.backlog.first()
         self._first = {item.name: item for item in items if item.data}
-        self.backlog.put_back([item for item in items if not item.data])  # libFuzzer runs none such
+        # LibFuzzer skips empty files.
+        self.backlog.put_back([item for item in items if not item.data])
         self.options = seed_inputs(spec.folder, spec.store, self._first)
-        """Arguments for libFuzzer's command line."""
+        """The arguments to add to libFuzzer's command line."""
         seeds = sum(1 for folder in spec.seeds for _ in os.scandir(folder))
         self._expected = seeds + len(self._first)
         self._began_s = self._cost_s = 0.0
-        """When the first of them ran, and what one took on average, in CPU seconds: but for the
-        dearest, as a check may measure one of many for as long as a thousand others take."""
+        """The CPU time at which the first initial input ran, and the average CPU seconds per input.
+
+        The average excludes the slowest input, because a check may occasionally measure an
+        execution, which can take as long as a thousand others.
+        """
         self._latest_s = self._dearest_s = 0.0
         self._judged = 0
         self._reached = self._reached_failing = 0
         self._given: collections.deque[tuple[float, pathlib.Path]] = collections.deque()
 
     def begins(self) -> bool:
-        """Whether libFuzzer's next execution is still one of those before its first mutation."""
+        """Return whether libFuzzer's next execution is an initial input, and not yet a mutation."""
         if self._first and self._expected > 0:
             return True
-        self.backlog.put_back([*self._first.values()])  # their files were gone
+        self.backlog.put_back([*self._first.values()])  # their files have been deleted
         self._first.clear()
         return False
 
     def next_first(self, data: bytes) -> Item | None:
-        """The stored input that libFuzzer runs now; None for a seed."""
+        """Return the corpus item for the initial input that libFuzzer runs now, or None if it is a
+        seed.
+        """
         self._expected -= 1
         if not self._began_s:
             self._began_s = self._latest_s = time.process_time()
         return self._first.pop(hashlib.sha256(data).hexdigest(), None)
 
     def is_late(self, item: Item) -> bool:
-        """Whether the search should have begun: then this input has to wait."""
+        """Return whether the time for initial inputs is over.
+
+        If so, put this input back for later.
+        """
         late = time.process_time() - self._began_s > FIRST_S
         if late:
             self.backlog.put_back([item])
         return late
 
     def judge(self, item: Item, counters: bytes, *, fails: bool) -> bool:
-        """Note what an input reached; whether libFuzzer should have it."""
+        """Record the coverage of an input and its verdict.
+
+        Return whether to pass it to libFuzzer.
+        """
         features = features_of(counters)
         reached = self._reached | self._reached_failing if fails else self._reached
         verdict = NEEDED if features & ~reached else IDLE
@@ -91,20 +104,21 @@ class Intake:
         return verdict == NEEDED
 
     def give(self, item: Item, cost_s: float | None = None) -> None:
-        """Have libFuzzer run an input soon, and keep it if it adds something.
+        """Queue an input for libFuzzer, which soon runs it and keeps it if it adds coverage.
 
-        `cost_s`: CPU seconds that it will take; None: as much as others.
+        `cost_s` is the CPU time in seconds that the input will take. It defaults to the average.
         """
         path = self._folder / item.name
         path.write_bytes(item.data)
         self._given.append((time.process_time(), path))
-        if not item.is_news:  # libFuzzer has most of these, and passes over what it has
+        if not item.is_news:  # libFuzzer already has most recent finds, and skips those
             self.backlog.owe(self._cost_s if cost_s is None else cost_s)
 
     def tidy(self) -> None:
-        """Remove what libFuzzer has read, and make it look for the rest.
+        """Delete the files that libFuzzer has read, and touch the folder so that it reads the
+        others.
 
-        It does not look into a folder that did not change in a later second than it last looked.
+        libFuzzer rescans a folder only if it was modified in a later second than the previous scan.
         """
         before_s = time.process_time() - TAKEN_S
         while self._given and self._given[0][0] < before_s:
@@ -115,10 +129,10 @@ class Intake:
 
 
 def seed_inputs(scratch: str, folder: str, names: Collection[str]) -> list[str]:
-    """The option that has libFuzzer begin with these files of a folder, in this order.
+    """Return the option that makes libFuzzer start with these files of a folder, in this order.
 
-    It takes a list with commas between, which a path may hold as well: so the folder is named by
-    its descriptor.
+    The option takes a comma-separated list. The folder's path may contain a comma, so the list
+    refers to the folder by its descriptor.
     """
     if not names:
         return []

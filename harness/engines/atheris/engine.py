@@ -1,4 +1,4 @@
-"""The record of the atheris engine."""
+"""The `Engine` record of the atheris engine."""
 
 from __future__ import annotations
 

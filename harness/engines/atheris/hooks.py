@@ -12,7 +12,7 @@ NEVER: Final = 1_000_000
 """A time limit that is never reached: libFuzzer's `-timeout=0` does not switch the limit off."""
 _SIGNALS: Final = ("segv", "bus", "abrt", "ill", "fpe", "int", "term", "xfsz", "usr1", "usr2")
 NO_HANDLERS: Final = tuple(f"-handle_{name}=0" for name in _SIGNALS)
-"""The options that leave these signals to the worker."""
+"""The options that stop libFuzzer from handling these signals, so that the worker can."""
 
 
 def run_with_hooks(spec: Spec, execute: Callable[[], object]) -> None:

@@ -1,9 +1,9 @@
-"""The engine that only measures: it runs a whole corpus, as the atheris engine would beside its
-search, and ends.
+"""A worker that only measures: it runs a whole corpus with the atheris instrumentation and exits.
 
-First come the inputs that the ledger calls needed, then the others, each group from its smallest
-on. So what is said of the others tells whether the first ones reach all that there is to reach.
-Garbage is collected between them: else what its finalizers reach would make any input seem needed.
+It first runs the inputs that the corpus index marks as needed, and then the others, smallest first
+in each group. The verdicts on the second group therefore show whether the first group reaches all
+the coverage. Garbage is collected only between inputs, because coverage from finalizers would make
+arbitrary inputs look needed.
 """
 
 from __future__ import annotations
@@ -29,31 +29,31 @@ from fuzzfarm.harness.workers.lifecycle import BROKE
 from fuzzfarm.targets.toolkit import resource
 
 COLLECT: Final = 50
-"""Inputs between two collections of garbage."""
+"""The number of inputs between two garbage collections."""
 
 
 class Everything(Backlog):
-    """All inputs of the store in one portion."""
+    """A backlog that yields the whole corpus as one portion."""
 
     at_others = False
-    """Whether those that are called needed are done: they come first."""
+    """Whether the inputs marked as needed, which run first, are finished."""
 
     def portion(self) -> Iterator[Item]:
-        """The inputs; their verdicts are reported in batches."""
+        """Yield all inputs, and report their verdicts in batches."""
         others: list[str] = []
         while (name := self._unmeasured.take()) is not None:
             others.append(name)
         for names in (self._needed, others):
             self.at_others = names is others
             ordered = sorted(names, key=self._size)
-            # Or each collection would go through all names, which takes quadratic time in all.
+            # Without the freeze, every collection would scan all names, which takes quadratic time.
             gc.collect()
             gc.freeze()
             for number, name in enumerate(ordered):
                 if number % COLLECT == 0:
                     gc.collect()
                     self.say()  # one message for a whole corpus might be too long for the pipe
-                # As if it were not needed: else it would only be handed to libFuzzer.
+                # Treat the input as unmeasured. A needed input would only be passed to libFuzzer.
                 item = self._take(name, needed=False)
                 if item is not None:
                     yield item
@@ -61,23 +61,27 @@ class Everything(Backlog):
 
     def _size(self, name: str) -> tuple[int, str]:
         try:
-            # Asked for every input of a corpus, and pathlib takes longer.
+            # This runs for every input of a corpus, and pathlib is slower.
             return os.stat(f"{self._folder}/{name}").st_size, name  # noqa: PTH116 - see above
-        except OSError:  # it is gone, or a link to nothing
+        except OSError:  # the file was deleted, or is a dangling link
             return 0, name
 
 
 class Measure(Intake):
-    """Judges each input as always, but hands none to libFuzzer."""
+    """A corpus intake that gives each input a verdict as usual, but passes none to libFuzzer."""
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
         super().__init__(spec, channel, max_size_bytes)
         self.everything = self.backlog = Everything(spec, channel, max_size_bytes)
         self.reached = [0, 0]
-        """Features of the needed inputs, and of all."""
+        """The number of features that the needed inputs reach, and the number that all inputs
+        reach.
+        """
 
     def judge(self, item: Item, counters: bytes, *, fails: bool) -> bool:
-        """Note what an input reached, and whether it was one of the needed."""
+        """Record the coverage of an input, update `reached`, and return whether the input is
+        needed.
+        """
         judged = super().judge(item, counters, fails=fails)
         self.reached[1] = (self._reached | self._reached_failing).bit_count()
         if not self.everything.at_others:
@@ -85,23 +89,24 @@ class Measure(Intake):
         return judged
 
     def give(self, item: Item, cost_s: float | None = None) -> None:
-        """Nothing: there will be no search."""
+        """Do nothing, because this worker never fuzzes."""
 
 
 class Measuring(Engine):
-    """A worker that ends before libFuzzer mutates anything."""
+    """A worker that exits before libFuzzer mutates anything."""
 
     takes = Measure
 
     def _go_on_beginning(self) -> None:
         intake = cast(Measure, self._intake)
         gc.disable()
-        resource.every = resource.NEVER  # what a check does with one input of many is of no input
+        # Sampled resource measurements would credit their coverage to arbitrary inputs.
+        resource.every = resource.NEVER
         try:
             self._take_portion(intake)
             text = json.dumps(intake.reached)
             (pathlib.Path(self._spec.folder) / REACHED).write_text(text, encoding="ascii")
-        except BaseException:  # our own bug, or a full disk: the subject's failures were kept
+        except BaseException:  # our own bug or a full disk; subject failures are caught earlier
             self._channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
         os._exit(0)
@@ -111,7 +116,7 @@ DRIVE = lifecycle.Drive(Measuring)
 
 
 def main(arguments: list[str]) -> int:
-    """Measure for the job in the spec file named by the only argument."""
+    """Measure the corpus of the job whose specification file is the only argument."""
     return lifecycle.main(arguments, DRIVE)
 
 

@@ -1,4 +1,4 @@
-"""The mutator that libFuzzer is given: a mix of its own, the target's, and twists."""
+"""libFuzzer's custom mutator: a mix of libFuzzer's own, the target's, and text mutations."""
 
 from __future__ import annotations
 
@@ -13,24 +13,32 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
 
 TWISTED: Final = 6
-"""Calls for each of `ways`, of which one gives a twisted input."""
+"""The rarity of text mutations: one call in `ways * TWISTED` applies one."""
 LATE_WORD: Final = 13
-"""Calls of which one uses a word of a late import: about as many as use libFuzzer's dictionary."""
+"""The rarity of words from late imports: one call in this many inserts one.
+
+That is about as often as libFuzzer uses its dictionary.
+"""
 PATIENCE: Final = 40
-"""Inputs in a row that the target makes from nothing without a new branch, before that ends."""
+"""The number of consecutive generated inputs without a new branch after which the `Sweep` ends."""
 
 
 class Sweep:
-    """The beginning of a search, in which every second input is made from nothing: a grammar knows
-    far more forms than the seeds show, and changes to those lead to the others only slowly."""
+    """The opening phase of fuzzing, in which every second input is generated from scratch.
+
+    A grammar covers far more forms than the seeds do, and mutating the seeds reaches the other
+    forms only slowly.
+    """
 
     def __init__(self) -> None:
         self._left = PATIENCE
         self._before: int | None = None
-        """Number of branches that were reached before the last input, if that was a new one."""
+        """The number of branches reached before the previous input, or None if that input was a
+        mutation.
+        """
 
     def is_due(self) -> bool:
-        """Whether the next input is to be made from nothing; asked once for each input."""
+        """Return whether to generate the next input from scratch. Call this once per input."""
         if self._before is not None:
             self._left = PATIENCE if branch_counts.reached() > self._before else self._left - 1
             self._before = None
@@ -40,17 +48,18 @@ class Sweep:
 
 
 def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes]:
-    """The target's own mutator, mixed with libFuzzer's: one call in `ways` is libFuzzer's alone,
-    and all are where the target has none.
+    """Return a mutator that mixes the target's mutator with libFuzzer's, deterministically for a
+    seed.
 
-    As many of the target's results go through libFuzzer once more, which blurs what the grammar
-    keeps too clean. Deterministic for a seed.
+    One call in `ways` uses libFuzzer's mutator alone, as all calls do if the target has no mutator.
+    Another one in `ways` applies libFuzzer's byte-level mutation to the target's result, because a
+    grammar's output is too well-formed.
     """
     import atheris
 
     rng = random.Random()
     draw = drawing.from_random(rng)
-    library: Any = atheris  # `Fuzz` puts another `Mutate` into the module: look it up at each call
+    library: Any = atheris  # `Fuzz` replaces `atheris.Mutate`, so look it up on each call
     sweep = Sweep()
     late = _late_words()
 
@@ -78,7 +87,7 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
 
 
 def _late_words() -> list[bytes]:
-    """Return a list that receives the words which come after libFuzzer has read its dictionary."""
+    """Return a list that collects the words found after libFuzzer has read its dictionary."""
     early = set(vocabulary.words())
     late: list[bytes] = []
 
@@ -96,10 +105,10 @@ def _with_word(data: bytes, word: bytes, rng: random.Random) -> bytes:
 
 
 def _checked(mutate: Mutate, data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """The result of the target's mutator; FarmError when it is no input."""
+    """Call the target's mutator. Raise FarmError if it raises or does not return a valid input."""
     try:
         made: object = mutate(data, max_size, rng)
-    except Exception as error:  # the target's author needs one line, whatever it raises
+    except Exception as error:  # the target's author needs one line, not a traceback
         raise FarmError(f"its mutator raises {type(error).__name__}: {error}") from error
     if not isinstance(made, bytes):
         raise FarmError(f"its mutator returns {type(made).__name__}: return bytes")

@@ -1,7 +1,8 @@
-"""The atheris engine: runs one `Fuzz` check until told to stop, through crashes and hangs.
+"""The atheris worker, which fuzzes one `Fuzz` check until stopped, continuing after failures.
 
-libFuzzer's own lines go to the stats pipe, stdout and stderr of the code under test to the job's
-log. SIGTERM ends the process at once: corpus and sightings are on disk and on the pipe already.
+libFuzzer's output goes to the statistics pipe. The stdout and stderr of the code under test go to
+the job's log. SIGTERM ends the process immediately, because new corpus inputs and failures are
+already on disk or in the pipe.
 """
 
 from __future__ import annotations
@@ -38,20 +39,23 @@ from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks, vocabula
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
-Execute = Any  # a function whose __code__ the watch looks for
+Execute = Any  # a function whose __code__ the watchdog looks for
 
 REPORT_S = 0.5
-"""Wall seconds between two progress messages."""
+"""The wall-clock seconds between two progress messages."""
 PATIENCE = 100
-"""How slowly libFuzzer lets inputs grow (its default). A grammar knows itself what to make: a limit
-of a few bytes would keep it from anything deep or long for minutes."""
+"""libFuzzer's default `-len_control`, which makes inputs grow slowly.
+
+It is not applied to targets with a grammar, because a limit of a few bytes would prevent deep or
+long inputs for minutes.
+"""
 
 
 class Engine:
-    """A worker's state around `atheris.Fuzz`."""
+    """The state of a worker that runs `atheris.Fuzz`."""
 
     takes: type[Intake] = Intake
-    """How it gets what is stored."""
+    """The class that imports the shared corpus."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         self._spec = spec
@@ -70,9 +74,11 @@ class Engine:
             self.takes(spec, channel, loaded.check.max_size_bytes) if spec.store else None
         )
         self._between = self._intake is None
-        """Whether only the check runs, so that a tick may have the next execution do more."""
+        """Whether the worker is in ordinary fuzzing, so that a tick may add work to the next
+        execution.
+        """
         self._failed: bytes | None = None
-        """What the last failing execution had counted."""
+        """The coverage counters of the last failing execution."""
         self._switch = Compares(loaded.own).switch
         self._has_coverage = False
         self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
@@ -88,10 +94,10 @@ class Engine:
         )
 
     def _make_execute(self) -> tuple[Execute, Callable[[], int], Callable[[Run], None]]:
-        """The callback of libFuzzer, as a closure: each attribute look-up would cost every time.
+        """Build libFuzzer's callback, as a closure to avoid attribute lookups on every execution.
 
-        Returns it with a function that tells how many executions began, and one that puts another
-        `run` in the place of the usual one for the next execution only.
+        Return the callback, a function that returns the number of executions started, and a
+        function that replaces `run` for the next execution only.
         """
         memory = self._memory
         header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
@@ -118,7 +124,7 @@ class Engine:
                 if strays:
                     raise_first()
                 write()
-            except BaseException as error:  # every escape is a finding; that is the farm's job
+            except BaseException as error:  # every exception from the check is a finding
                 keep(error, data)
 
         def once(other: Run) -> None:
@@ -134,7 +140,10 @@ class Engine:
         return execute, lambda: executions, once
 
     def _milestone(self, executions: int) -> int:
-        """Do what is due before this execution, and return the number of the next such one."""
+        """Do the periodic work due before this execution.
+
+        Return the number of the next such execution.
+        """
         if executions % STRETCH == 0:
             self._switch()
         if executions.bit_count() == 1 and executions > 1 and leaks.watch is not None:
@@ -159,16 +168,19 @@ class Engine:
         lifecycle.refuse(error, self._channel)
         try:
             self._keeper.keep(error, data)
-        except BaseException:  # our own bug: it must not look like one of the subject
+        except BaseException:  # our own bug must not look like a bug of the subject
             self._channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
         if self._counters is not None:
             self._failed = self._counters.copy()
             self._note_coverage(self._failed)
-            self._counters.forget()  # mutating what fails would mostly find the same failure again
+            # Mutating a failing input would mostly find the same failure again.
+            self._counters.forget()
 
     def _note_coverage(self, counters: bytes) -> None:
-        """Note coverage that libFuzzer ignores: that of the first execution and of failing ones."""
+        """Record coverage that libFuzzer ignores: that of the first execution and of failing
+        executions.
+        """
         if not self._has_coverage and counters.strip(b"\0"):
             self._has_coverage = True
             if self._count() >= self._runs > 0:  # the final report was sent before this execution
@@ -184,10 +196,10 @@ class Engine:
                 self._incidence.add(self._counters.copy())
 
     def _begin(self, data: bytes, subject: Any) -> object:
-        self._watch.start()  # not before: a tick would put its own `run` in the place of this one
+        self._watch.start()  # earlier, a tick could replace this one-time `run`
         self._channel.say_ready()
-        # libFuzzer has its own copy of the stats pipe by now (-close_fd_mask=2): give stderr back
-        # to the code under test.
+        # By now libFuzzer has its own copy of the statistics pipe (-close_fd_mask=2), so give
+        # stderr back to the code under test.
         os.dup2(self._log_fd, 2)
         self._counters = find_counters()
         limits.limit_memory(self._loaded.check.memory_mib)
@@ -196,7 +208,8 @@ class Engine:
         for path in self._spec.inputs:
             self._execute(pathlib.Path(path).read_bytes())
         if self._counters is not None:
-            self._counters.forget()  # what these reach is still new when a small input does
+            # Their coverage must still count as new when a small input reaches it.
+            self._counters.forget()
         self._go_on_beginning()
         result = self._run(data, subject)
         if self._counters is not None:
@@ -212,7 +225,8 @@ class Engine:
             self._intake.backlog.say()  # libFuzzer may end the process before the first portion
 
     def _first(self, data: bytes, subject: Any) -> object:
-        """The check's stand-in until libFuzzer begins to mutate."""
+        """Run the check on an initial input, and record a verdict if the input is from the
+        corpus."""
         intake = cast(Intake, self._intake)
         item = intake.next_first(data)
         self._go_on_beginning()
@@ -230,18 +244,19 @@ class Engine:
                 intake.judge(item, self._counters.copy(), fails=fails)
 
     def _portion(self, data: bytes, subject: Any) -> object:
-        """Stored inputs, and then the one that libFuzzer gave.
+        """Run a portion of the waiting corpus inputs, and then the input that libFuzzer passed.
 
-        The counters are cleared between them, so libFuzzer sees what its own input reached. It
-        takes that for a slow one, and mutates it less if it keeps it: one of hundreds.
+        The counters are cleared in between, so libFuzzer sees only the coverage of its own input.
+        libFuzzer considers that input slow and mutates it less if it keeps it, but this affects
+        only one input in hundreds.
         """
         self._between = False
         before = self._count()
         try:
             self._take_portion(cast(Intake, self._intake))
         except MemoryError:
-            pass  # the subject holds all that it may have
-        except BaseException:  # our own bug, or a full disk: the subject's failures were kept
+            pass  # the subject has used up the memory limit
+        except BaseException:  # our own bug or a full disk; subject failures are caught earlier
             self._channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
         self._between = True
@@ -249,7 +264,7 @@ class Engine:
             self._counters.forget()
         if self._count() == before:
             return self._run(data, subject)
-        return self._execute(data)  # which writes it down again, as what runs now
+        return self._execute(data)  # this records it again as the current input
 
     def _take_portion(self, intake: Intake) -> None:
         counters = self._counters
@@ -277,13 +292,15 @@ class Engine:
             self.report()
 
     def _leave(self, _number: int, _frame: object) -> None:
-        """End at once; what was measured need not be measured again."""
+        """Send the pending verdicts, so that no input has to be measured again, and exit
+        immediately.
+        """
         if self._intake is not None and not self._channel.busy:
             self._intake.backlog.say()
         os._exit(0)
 
     def report(self) -> None:
-        """Say where this process stands."""
+        """Send the statistics of this process to the supervisor."""
         progress = Progress(
             executions=self._count(),
             slowest_s=self._watch.slowest_s,
@@ -300,14 +317,19 @@ class Engine:
         self._channel.say(progress)
 
     def _is_blind(self) -> bool:
-        """Return whether no failing or sampled execution had coverage; libFuzzer knows the rest."""
+        """Return whether coverage is expected but no failing or sampled execution had any.
+        libFuzzer itself reports the coverage of the other executions.
+        """
         is_known = self._incidence.sampled > 0 or self._count() >= self._runs > 0
         if self._has_coverage or self._incidence.seen or not is_known:
             return False
         return missing_coverage.expects_coverage(self._loaded.own)
 
     def fuzz(self) -> None:
-        """Fuzz until SIGTERM, or until `executions` are done; does not return."""
+        """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.
+
+        This never returns.
+        """
         import atheris
 
         signal.signal(signal.SIGTERM, self._leave)
@@ -317,9 +339,10 @@ class Engine:
         atheris.Fuzz()
 
     def _dictionary(self) -> pathlib.Path:
-        """The hand-written entries and the words of the subject's own code, in one file.
+        """Write a dictionary of the target's entries and the words in the subject's code; return
+        its path.
 
-        Words of the code are left out where mutations are to be those of plain atheris.
+        With `plain_mutations`, the words from the code are left out.
         """
         merged = self._folder / "dictionary.txt"
         own = "" if self._spec.plain_mutations else code_words.to_dictionary(vocabulary.words())
@@ -328,7 +351,7 @@ class Engine:
 
     @property
     def _grammar(self) -> Mutate | None:
-        """The target's own mutator, if it has one that is wanted."""
+        """The target's custom mutator, or None if it has none or `plain_mutations` is set."""
         return None if self._spec.plain_mutations else self._loaded.mutate
 
     def _mutator(self) -> dict[str, Any]:
@@ -349,7 +372,7 @@ class Engine:
             "-rss_limit_mb=0",
             "-close_fd_mask=2",
             f"-reload={int(by_clock)}",
-            # An input that takes a hundred times as long as others must not get as many turns.
+            # An input that takes a hundred times as long as others must be mutated less often.
             f"-entropic_scale_per_exec_time={int(by_clock)}",
             f"-len_control={PATIENCE if self._grammar is None else 0}",
             f"-artifact_prefix={spec.folder}/",
@@ -358,7 +381,7 @@ class Engine:
         arguments.append(f"-dict={self._dictionary()}")
         if self._intake is not None:
             arguments += self._intake.options
-        if spec.steady:  # libFuzzer would take files in the order in which a folder has them
+        if spec.steady:  # libFuzzer would read the seeds in arbitrary directory order
             for folder in spec.seeds:
                 names = sorted(path.name for path in pathlib.Path(folder).iterdir())
                 arguments += seed_inputs(spec.folder, folder, names)

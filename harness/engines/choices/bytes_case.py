@@ -1,7 +1,8 @@
-"""A `Fuzz` check as a test of Hypothesis: its inputs are what its strategy draws, or any bytes.
+"""Wraps a `Fuzz` check as a Hypothesis test that draws from the check's strategy or any bytes.
 
-Bytes of the corpus, whoever found them, are test cases too: the first branch draws them as they
-are. What is kept is always the input itself, so that one corpus serves this engine and atheris.
+The first branch of the strategy draws raw bytes, so every corpus input is also a test case,
+whichever engine found it. The corpus stores the input bytes and never the choices, so this engine
+and atheris can share it.
 """
 
 from __future__ import annotations
@@ -20,9 +21,9 @@ from fuzzfarm.targets.toolkit.references import load
 
 
 class Drawn:
-    """The check of a job. `memory` holds the input before it is run.
+    """A job's `Fuzz` check as a Hypothesis test. Each input is written to `memory` before it runs.
 
-    FarmError when the strategy cannot be loaded or made.
+    The constructor raises FarmError if the strategy cannot be loaded or created.
     """
 
     def __init__(self, loaded: Loaded, memory: mmap.mmap) -> None:
@@ -34,7 +35,7 @@ class Drawn:
             structured: Any = load(strategy)()
         except FarmError:
             raise
-        except Exception as error:  # whatever it raises, the user needs one line, not a trace
+        except Exception as error:  # the user needs one line, not a traceback
             raise FarmError(f"{strategy} raises {type(error).__name__}: {error}") from error
 
         @settings(
@@ -55,5 +56,5 @@ class Drawn:
         self.case: Case = of_test(test)
 
     def choices(self, data: bytes) -> tuple[Any, ...] | None:
-        """The test case that draws these bytes as they are; None when they are too many."""
+        """Return the choices that draw exactly these bytes, or None if the input is too long."""
         return (0, data) if len(data) <= self._max_size_bytes else None

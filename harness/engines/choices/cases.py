@@ -1,7 +1,7 @@
-"""Checks of kind `Property` and `Machine` as Hypothesis tests, run on given choices.
+"""Runs `Property` and `Machine` checks as Hypothesis tests on given choices.
 
-Hypothesis offers no public way to run one test case from choices. Its own `fuzz_one_input` is
-built on `StateForActualGivenExecution.execute_once`, which is used here in the same way.
+Hypothesis has no public way to run one test case from choices. This module calls
+`StateForActualGivenExecution.execute_once`, as Hypothesis's own `fuzz_one_input` does.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ _STEP: Final = "execute:rule:"
 
 
 class Steps(collections.defaultdict[str, float]):
-    """Where Hypothesis adds up the time of each rule: it tells which rules ran, in order."""
+    """A replacement for Hypothesis's table of time per rule that also records the rules in
+    order."""
 
     def __init__(self) -> None:
         super().__init__(float)
@@ -56,51 +57,61 @@ class Case:
         self._state = state
         self._skips = skips()
         self.skipped = ""
-        """The reason that the test gave when it last skipped a test case."""
+        """The reason for the test's most recent skip."""
         known = inspect.signature(self._state.execute_once).parameters
-        # Named so since 2026, `print_example` before.
+        # Hypothesis renamed the parameter `print_example` in 2026, so match it by prefix.
         self._printing = {name: True for name in known if name.startswith("print_")}
 
     @property
     def rules(self) -> frozenset[str]:
-        """Names of the rules, if the test is that of a machine."""
+        """The names of the rules if the test runs a state machine, and otherwise an empty set."""
         return rules_of(self._state.test)
 
     def own_process(self) -> None:
-        """Save what only others in this process would need: there are none from now on."""
+        """Stop saving and restoring random states, because no other test will run in this
+        process."""
         spare_random_states(self._state)
 
     def execute(self, data: ConjectureData) -> Status:
-        """Run one test case. What the test raises escapes; an unfit case only has its status."""
+        """Run one test case and return its status.
+
+        The test's exceptions propagate, but a rejected test case only gets a status.
+        """
         return self._once(data)
 
     def replay(self, choices: Sequence[Any]) -> None:
-        """Run the test case that these choices make."""
+        """Run the test case that these choices describe."""
         self._once(ConjectureData.for_choices(choices))
 
     def narrate(self, choices: Sequence[Any], say: Callable[[object], None]) -> None:
-        """Run the test case that these choices make, and say line by line what runs: arguments, or
-        steps. The last thing that is said is no line, but its `Outline`."""
+        """Run the test case for these choices, and pass its arguments or steps to the callback as
+        lines.
+
+        The last value passed to the callback is the test case's `Outline` instead of a line.
+        """
         data = ConjectureData.for_choices(choices)
         outliner = Outliner(data)
         try:
             with with_reporter(say):
                 self._once(data, is_final=True, **self._printing)
         finally:
-            # An outline must not hide the failure: the subject may hold all memory that it may
-            # have, and an interruption may have left Hypothesis's record of spans half written.
+            # An error in building the outline must not hide the failure. The subject may have used
+            # up the memory limit, and an interruption may have left Hypothesis's spans incomplete.
             with contextlib.suppress(MemoryError, AssertionError, IndexError):
                 others = spare_steps.steps(outliner.rules, lambda test: of_test(test).execute)
                 say(outliner.outline()._replace(spare=others))
 
     def run(self, stored: bytes, _subject: object) -> None:
-        """Run the test case that `stored` describes; bytes that describe none do nothing."""
+        """Run the test case that is serialized in `stored`.
+
+        Do nothing if the bytes are not valid choices.
+        """
         choices = choices_from_bytes(stored)
         if choices is not None:
             self.replay(choices)
 
     def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
-        """Run the test case that `stored` describes, and say what runs."""
+        """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
         choices = choices_from_bytes(stored)
         if choices is not None:
             self.narrate(choices, say)
@@ -121,7 +132,7 @@ class Case:
 
 
 def skips() -> tuple[type[BaseException], ...]:
-    """What a test raises to say that a test case is none: skips, and failures that it expects."""
+    """Return the exception types that mean "skipped" or "expected failure"."""
     core: Any = hypothesis.core
     found: tuple[type[BaseException], ...] = core.skip_exceptions_to_reraise()
     outcomes = sys.modules.get("_pytest.outcomes")
@@ -129,22 +140,25 @@ def skips() -> tuple[type[BaseException], ...]:
 
 
 def of_test(test: Any) -> Case:
-    """A test that `@given` made, and that takes no further arguments."""
+    """Return the `Case` for a `@given` test that takes no further arguments."""
     return Case(_state_of(test))
 
 
 def _state_of(test: Any) -> Any:
-    """The object behind `test.hypothesis.fuzz_one_input`."""
+    """Return the Hypothesis state object in the closure of `test.hypothesis.fuzz_one_input`."""
     function = test.hypothesis.fuzz_one_input
     cells = zip(function.__code__.co_freevars, function.__closure__, strict=True)
     return {name: cell.cell_contents for name, cell in cells}["state"]
 
 
 def stored(data: ConjectureData) -> bytes:
-    """The choices of an executed test case, in the form of Hypothesis's own database."""
+    """Serialize the choices of an executed test case in the format of Hypothesis's database."""
     return choices_to_bytes(data.choices)
 
 
 def case_of(check: Property | Machine, subject: object, where: str) -> Case:
-    """The check as a test over `subject`. FarmError when what it names cannot be loaded."""
+    """Return the check as a Hypothesis test of `subject`.
+
+    Raise FarmError if a function or class that the check refers to cannot be loaded.
+    """
     return of_test(hypothesis_tests.test_of(check, subject, where, max_examples=1))

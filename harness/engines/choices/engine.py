@@ -1,4 +1,4 @@
-"""The records of the choices engine: one for single checks, and one for pytest suites."""
+"""The `Engine` records of the choices engine: one for single checks, and one for pytest suites."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ _PACKAGE = "fuzzfarm.harness.engines.choices"
 WORKER = f"{_PACKAGE}.worker"
 SUITE_WORKER = f"{_PACKAGE}.suite_worker"
 COST = 10
-"""A Hypothesis test case takes about as long as this many executions of a byte check."""
+"""The number of executions of a byte check that take about as long as one Hypothesis test case."""
 TEAR_DOWN_S = 2.0
-"""Wall seconds that a worker has to tear down the fixtures of a suite."""
+"""The wall-clock seconds that a worker gets to tear down the fixtures of a suite."""
 
 
 def _rejects(selected: Selected) -> str:

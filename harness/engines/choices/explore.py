@@ -1,4 +1,4 @@
-"""The loop: pick a test case, mutate it, run it, keep it when it shows something new."""
+"""The fuzzing loop: pick a test case, mutate it, run it, and keep it if it has a new feature."""
 
 from __future__ import annotations
 
@@ -18,34 +18,46 @@ from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import leaks
 
 FRESH: Final = 0.1
-"""Share of all choices that are drawn in test cases made wholly by chance, which are longer."""
+"""The fraction of all drawn choices that go to fully random test cases.
+
+The budget counts choices because random test cases are longer than mutated ones.
+"""
 EARLY: Final = 100
-"""Test cases of a machine in which nearly all is left to chance: it finds soonest what is not deep,
-and a slow machine has no more than these in its first minute."""
+"""The number of initial test cases of a state machine that are almost all fully random.
+
+Random generation finds shallow bugs soonest, and a slow state machine runs no more test cases than
+this in its first minute.
+"""
 FRESH_EARLY: Final = 0.9
-"""Share of the choices of these that are drawn in test cases made wholly by chance."""
+"""The value that replaces `FRESH` during the first `EARLY` test cases."""
 _EACH: Final = 10
-"""Choices that take as long as what each test case takes beside them."""
+"""The fixed overhead of a test case, expressed as a number of choices."""
 ONWARD: Final = 0.1
-"""How often a test case that showed nothing new is taken one step further all the same."""
+"""The probability that a mutant without new features still gets a follow-up repair mutation."""
 REPAIR: Final = 0.2
-"""How often a test case that lost an equality is put right and run again."""
+"""The probability that a mutant that broke an equality comparison is repaired and run again."""
 REPAIR_SUM: Final = 0.8
-"""How often it is where the equality looks like a checksum's: behind that, nothing of it ran."""
+"""The value that replaces `REPAIR` if the comparison looks like a checksum test, which keeps the
+rest of the input from being processed.
+"""
 _SUMS_APART: Final = 256
-"""Least difference of two numbers that are taken for checksums."""
+"""The minimum difference between two compared numbers for them to count as checksums."""
 _LATEST: Final = 20
-"""Comparisons in vain that this looks at: the last ones ended the test case."""
+"""The number of most recent unequal comparisons that a repair uses. These ended the test case."""
 STOP: Final = 0.15
-"""How likely a machine stops after each step that no kept test case had."""
+"""The probability that a state machine stops after each step beyond those of the mutated test
+case."""
 _KEPT_OPERANDS: Final = 200
 MAX_EVENTS: Final = 1000
-"""Distinct events that count as features. A test that puts its data into `event()` would otherwise
-have every test case kept."""
+"""The maximum number of distinct events that count as features.
+
+Without a limit, a test that passes its data to `event()` would have every test case kept.
+"""
 
 
 class Rarity:
-    """Which features were seen in exactly one, and which in several, of sampled executions."""
+    """A record of which features occurred in exactly one sampled execution, and which in
+    several."""
 
     def __init__(self) -> None:
         self.sampled = 0
@@ -53,26 +65,27 @@ class Rarity:
         self._again: set[Feature] = set()
 
     def add(self, features: set[Feature]) -> None:
-        """Count one execution."""
+        """Add the features of one sampled execution."""
         self.sampled += 1
         self._again |= self._once & features
         self._once |= features
 
     @property
     def seen(self) -> int:
-        """Distinct features in the sample."""
+        """The number of distinct features in the sample."""
         return len(self._once)
 
     @property
     def singletons(self) -> int:
-        """Features seen in exactly one of the executions."""
+        """The number of features seen in exactly one sampled execution."""
         return len(self._once) - len(self._again)
 
 
 class Explorer:
-    """State of the search for one test. `keep` is told of each failure and its choices.
+    """The state of the fuzzing loop for one test.
 
-    `recorder` gives, before each execution, what writes its choices down.
+    `keep` is called with each failure and its choices. `recorder` is called before each execution,
+    and returns the `Recorder` that writes down its choices.
     """
 
     def __init__(
@@ -88,14 +101,14 @@ class Explorer:
         self.pool = Pool(rng)
         self.executions = 0
         self.valid = False
-        """Whether any test case was one: `assume` and `filter` may refuse them all."""
+        """Whether any test case was valid. `assume` and `filter` may reject them all."""
         self.rarity = Rarity()
         self.sample = False
-        """The next execution belongs to the sample."""
+        """Whether to add the next execution to the `rarity` sample."""
         self.failed = False
-        """The latest execution failed."""
+        """Whether the latest execution failed."""
         self.case = case
-        """May be replaced by the same test with other arguments."""
+        """The test. It may be replaced by the same test with other arguments."""
         self._early = EARLY if case.rules else 0
         self._feedback = feedback
         self._rng = rng
@@ -106,13 +119,15 @@ class Explorer:
         self._states = States()
         self._events: set[tuple[str, str]] = set()
         self._new = False
-        """The latest execution showed something new."""
+        """Whether the latest execution had a new feature."""
         self._spent = self._fresh = 0
-        """Choices so far, and those of test cases made wholly by chance."""
+        """The number of choices drawn in all test cases, and in fully random test cases."""
 
     def step(self) -> ConjectureData | None:
-        """Data of one more execution when it showed a feature that nothing showed before; else
-        None."""
+        """Run a random or mutated test case.
+
+        Return its data if it has a new feature, and None otherwise.
+        """
         share = FRESH if self.executions > self._early else FRESH_EARLY
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
@@ -130,17 +145,24 @@ class Explorer:
         return found
 
     def _ends_at_a_sum(self) -> bool:
-        """Whether the last comparison in vain was of numbers as far apart as two checksums are."""
+        """Return whether the last unequal comparison was of integers far enough apart to be
+        checksums.
+        """
         left, right = self._feedback.operands[-1] if self._feedback.operands else (0, 0)
         return type(left) is int and type(right) is int and abs(left - right) >= _SUMS_APART
 
     def _lost(self, entry: Entry) -> bool:
-        """Whether the latest execution failed a comparison that this entry's was equal in."""
+        """Return whether a comparison that was equal for this entry was unequal in the latest
+        execution.
+        """
         apart = self._feedback.apart
         return any(apart.get(place) for place in entry.reached)
 
     def attempt(self, tokens: Sequence[Token]) -> ConjectureData | None:
-        """Run these tokens, and what chance adds; as `step`."""
+        """Run a test case from these tokens, drawing missing choices randomly.
+
+        Return as `step` does.
+        """
         if leaks.watch is not None:
             leaks.watch.before_execution()
         data = self._data = ConjectureData(
@@ -152,14 +174,17 @@ class Explorer:
         return self._judge(data, *self._run(data))
 
     def replay(self, choices: Sequence[Any]) -> ConjectureData | None:
-        """Run stored choices as they are; as `step`."""
+        """Run stored choices unchanged, and return as `step` does."""
         if leaks.watch is not None:
             leaks.watch.before_execution()
         data = ConjectureData.for_choices(choices, observer=self._recorder())
         return self._judge(data, *self._run(data))
 
     def execute(self, data: ConjectureData) -> Status:
-        """Status of an execution outside of the search; what the test raises escapes."""
+        """Run a test case without adding it to the pool, and return its status.
+
+        The test's exceptions propagate.
+        """
         recorder = self._recorder()
         self._feedback.begin()
         self.executions += 1
@@ -170,14 +195,14 @@ class Explorer:
         return self.case.execute(data)
 
     def _run(self, data: ConjectureData) -> tuple[Status, set[Feature]]:
-        """How the test case ended, and what it showed."""
+        """Run a test case, and return its status and its features."""
         steps = data._stateful_run_times = Steps()
         self._feedback.begin()
         self.executions += 1
         self.failed = False
         try:
             status = self.case.execute(data)
-        except BaseException as error:  # every escape is a finding; that is the farm's job
+        except BaseException as error:  # every exception from the test is a finding
             self._keep(error, data)
             self.failed = True
             status = Status.INTERESTING
@@ -194,7 +219,8 @@ class Explorer:
             self._feedback.apart[label] = -value
         if steps.order:
             features.update(("step", name) for name in steps.order)
-            # The state in which it ended: of those on the way, shorter test cases are examples.
+            # Only the final state counts, because shorter test cases end in the intermediate
+            # states.
             features.update(self._states.features(data.hypothesis_runner))
         return status, features
 
@@ -205,7 +231,7 @@ class Explorer:
         features: set[Feature],
     ) -> ConjectureData | None:
         pool = self.pool
-        # A copy: what collects garbage, and other threads, may run the subject's code at any time.
+        # Copy it, because finalizers and other threads may run the subject's code at any time.
         apart = self._feedback.apart.copy()
         pool.see(features)
         self._new = False
@@ -230,6 +256,7 @@ class Explorer:
 
 
 def _bucket(value: float) -> int:
-    """A target's value, so that each doubling counts as new."""
+    """Return a logarithmic bucket for a `target()` value, so that each doubling is a new
+    feature."""
     whole = int(value) if abs(value) < 1e300 else 0
     return whole.bit_length() if whole >= 0 else -whole.bit_length()

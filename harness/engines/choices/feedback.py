@@ -1,8 +1,8 @@
-"""What one execution did, seen through atheris' instrumentation without libFuzzer.
+"""Collects the coverage of one execution from atheris's instrumentation, without libFuzzer.
 
-Branches count themselves (see `counts`). For every comparison instrumented code calls
-`atheris._trace_cmp`, which it looks up each time: in its place is a function that compares, and
-notes how close the operands were.
+Instrumented branches increment their own counters (see `branch_counts`). For every comparison,
+instrumented code looks up and calls `atheris._trace_cmp`. This module replaces that function with
+one that compares the operands and records how close they were.
 """
 
 from __future__ import annotations
@@ -19,75 +19,93 @@ from fuzzfarm.harness.instrumentation.branch_counts import KIND_BITS
 from fuzzfarm.harness.instrumentation.comparisons import EACH, Compares
 
 Feature = Hashable
-"""A branch (int), an event or a step: anything seen or not seen."""
+"""Anything that an execution either shows or does not show: a branch (int), an event or a step."""
 Operands = tuple[Any, Any]
 Goal = int | str
-"""What test cases come closer to: the place of a comparison, or the label of a `target`."""
+"""Something that test cases can get closer to: a comparison's location, or a `target()` label."""
 
 _EQUALITY: Final = frozenset(
     which for which, one in enumerate(string_hooks.OPERATORS) if one in (operator.eq, operator.ne)
 )
-"""Numbers of the operators that ask whether operands are the same."""
+"""The indexes in `OPERATORS` of `==` and `!=`."""
 _LONGEST: Final = 32
-"""Characters of a common beginning that count."""
+"""The maximum length of a common prefix that counts towards the distance of two strings."""
 _COUNTED: Final = 16
-"""Numbers this close are told apart one by one, as counters need it; others by halves."""
+"""The largest difference between integers that is measured exactly, which counters need.
+
+Larger differences are measured by their bit length.
+"""
 _MEASURED: Final = frozenset({int, float, str, bytes})
 _TEXTS: Final = frozenset({str, bytes})
 _FAR: Final = 1 << 30
 _OPERANDS: Final = 4000
-"""Comparisons of one execution that are remembered. Once they are, an execution is a long one,
-and as a rule the rest of it tells none: they would take most of its time."""
+"""The maximum number of comparisons recorded per execution.
+
+An execution that reaches this number is *long*. It usually stops reporting comparisons, because
+they would take most of its time.
+"""
 _SELDOM: Final = 7
-"""One of so many further comparisons is looked at, where they are told all the same."""
+"""The sampling interval for comparisons in a long execution that keeps reporting them."""
 
 
 _TRAIL: Final = 1 << 18
-"""Branches of one execution that are remembered, the latest."""
+"""The maximum number of branches recorded per execution. The latest ones are kept."""
 _KINDS: Final = bytes((0, 1, 2, 3, 4, 4, 4, 4)).ljust(256, b"\5")
-"""Count of a branch → never, once, twice, three times, a few, or many."""
+"""A table from a branch's hit count to its bucket: 0, 1, 2, 3, 4 to 7, or more."""
 
 
 def branch_of(feature: int) -> int:
-    """The branch that a feature counts."""
+    """Return the branch of a feature, without its hit-count bucket."""
     return feature >> KIND_BITS
 
 
 def is_again(feature: int) -> bool:
-    """Whether it says that a branch was taken more than once."""
+    """Return whether a feature stands for a branch that was taken more than once."""
     return feature & (1 << KIND_BITS) - 1 > 1
 
 
 class Feedback:
-    """Collects while a test runs; `begin` before each execution."""
+    """A collector of branches and comparisons while a test runs.
+
+    Call `begin` before each execution.
+    """
 
     def __init__(self, own: tuple[str, ...] = ()) -> None:
-        """`own`: the modules of the subject, whose comparisons a long execution stops telling."""
+        """Create a collector.
+
+        `own` lists the subject's modules, whose comparison hooks are switched off in long
+        executions.
+        """
         self._compares = Compares(own)
         self._is_installed = False
         self._may_stop = False
-        """Whether the current execution stops telling comparisons when it is a long one."""
+        """Whether the current execution will stop reporting comparisons if it becomes long."""
         self._long = 0
-        """Number of long executions so far."""
+        """The number of long executions so far."""
         self.trail: collections.deque[int] = collections.deque(maxlen=_TRAIL)
-        """Landmarks, and branches of code that does not count them itself."""
+        """The custom coverage features, and the branches of code without inline counters, in
+        order."""
         self.operands: list[Operands] = []
-        """What was compared and found to differ."""
+        """The operand pairs of comparisons whose operands differed."""
         self.apart: dict[Goal, float] = {}
-        """Place of a comparison → how far its operands were apart at the closest; 0: reached.
+        """The smallest distance between the operands at each comparison location; 0 means reached.
 
-        For an order, the place stands for the answer yes, and its complement for no.
+        For an ordering comparison, the location stands for the result True, and its bitwise
+        complement for False.
         """
 
     def branches(self) -> set[int]:
-        """Branches, each with how often it was taken: once, twice, three times, a few, or many."""
+        """Return the branches taken, as features that include the hit-count bucket (see
+        `_KINDS`)."""
         called = collections.Counter(self.trail).items()
         found = {branch << KIND_BITS | _KINDS[min(count, 255)] for branch, count in called}
         return found.union(branch_counts.features(_KINDS)) if self._is_installed else found
 
     def install(self) -> None:
-        """Take the place of libFuzzer's hooks in all code that atheris instruments, or hear of its
-        branches from the interpreter."""
+        """Replace libFuzzer's hooks in all code that atheris instruments.
+
+        Without atheris, receive branches from `sys.monitoring` instead.
+        """
         string_hooks.answer(*self.answers())
         if not sys_monitoring.has_atheris():
             sys_monitoring.follow(self.trail.append)
@@ -103,11 +121,13 @@ class Feedback:
     def answers(
         self,
     ) -> tuple[Callable[[Any, Any], bool], Callable[..., Any], string_hooks.Compares]:
-        """What answers the questions of `questions`, and notes what would have been a yes."""
+        """Return the hooks for `string_hooks.answer`, which record the operands that would have
+        matched.
+        """
         return self._containing(), self._asking(), self._comparing()
 
     def begin(self) -> None:
-        """Forget the execution before."""
+        """Discard the feedback of the previous execution."""
         if self._is_installed:
             self._long += len(self.operands) >= _OPERANDS
             self._may_stop = self._long % EACH != 0 and self._compares.prepare()
@@ -118,7 +138,10 @@ class Feedback:
         self.apart.clear()
 
     def _comparing(self) -> string_hooks.Compares:
-        """The hook, as a closure: it runs at every comparison."""
+        """Return the comparison hook.
+
+        It is a closure for speed, because it runs at every comparison.
+        """
         note, known, closest = self.operands.append, self.operands, self.apart
         operators, turns = string_hooks.OPERATORS, itertools.cycle(range(_SELDOM))
 
@@ -142,7 +165,8 @@ class Feedback:
             else:
                 apart = 1 if kind is float else _differing(left, right)
             if which not in _EQUALITY:
-                # Either answer is a goal until it was seen: the other one's distance counts.
+                # Both results are goals. This one is now reached, so record the distance to the
+                # other.
                 closest[~place if result else place] = 0
                 place = place if result else ~place
                 if closest.get(place, _FAR) > apart + 1:
@@ -156,8 +180,11 @@ class Feedback:
         return compare
 
     def _containing(self) -> Callable[[Any, Any], bool]:
-        """Answers `item in container`. Only texts become what they were compared with: the words of
-        tables are among those of the code, and would leave no room for other operands."""
+        """Return the hook for `item in container`.
+
+        It records operands only for substring tests. The keys of lookup tables are already among
+        the words from the code, and would crowd out other operands.
+        """
         note, known = self.operands.append, self.operands
 
         def contains(item: Any, container: Any) -> bool:
@@ -170,8 +197,10 @@ class Feedback:
         return contains
 
     def _asking(self) -> Callable[..., Any]:
-        """Answers what is asked of a text; the text that would be a yes is what it was compared
-        with."""
+        """Return the hook for string methods such as `startswith`.
+
+        It records the string that would have matched as the other operand.
+        """
         note, known, closest = self.operands.append, self.operands, self.apart
         took, turns = self.trail.append, itertools.cycle(range(_SELDOM))
 
@@ -188,14 +217,17 @@ class Feedback:
                 if apart < closest.get(place, _FAR):
                     closest[place] = apart
                 if not apart and method.__name__ in string_hooks.SEEKS:
-                    took(place)  # what is found in a text seldom leads to a branch of its own
+                    took(place)  # a successful search seldom leads to a branch of its own
             return method(*given)
 
         return asks
 
 
 def _wanted(text: Any, method: str, given: tuple[Any, ...]) -> Iterator[Operands]:
-    """Parts of a text, and what each would have to be for a yes; none if the answer is yes."""
+    """Yield pairs of a part of the text and the value it needs for the method to match.
+
+    Yield nothing if the method already matches.
+    """
     if method in string_hooks.KINDS:
         if not getattr(text, method)():
             sample = string_hooks.KINDS[method]
@@ -212,7 +244,7 @@ def _wanted(text: Any, method: str, given: tuple[Any, ...]) -> Iterator[Operands
 
 
 def _differing(left: Any, right: Any) -> int:
-    """How many items of the longer do not belong to a common beginning; at least 1."""
+    """Return how many items of the longer sequence follow the common prefix, and at least 1."""
     count = 0
     for one, other in zip(left, right, strict=False):
         if one != other or count == _LONGEST:

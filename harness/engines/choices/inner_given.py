@@ -22,7 +22,7 @@ from fuzzfarm.targets.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import Patches
 
 MAX_RUNS: Final = 4
-"""Runs of the test in one turn. A failure that was raised to the test ends a run early."""
+"""The maximum runs of the test in one time slice. A failure raised to the test ends a run early."""
 
 
 class SuiteCase(Case):
@@ -37,7 +37,7 @@ class SuiteCase(Case):
         self.state = state
         self.held: tuple[BaseException, Sequence[Any]] | None = None
         self.first: Sequence[Any] | None = None
-        """Choices to run before all others."""
+        """The choices to run before all other test cases."""
         self._patches = patches
         self._counted = counted
 
@@ -46,18 +46,21 @@ class SuiteCase(Case):
         self._patches.apply()
         try:
             return super().execute(data)
-        except BaseException as error:  # every escape is a finding, unless the test catches it
+        except BaseException as error:  # every exception is a finding, unless the test catches it
             is_known = self._counted is None or type(error).__qualname__ in self._counted
             if is_known or confinement.blocked_attempt(error):
                 raise
             self.held = self.held or (error, data.choices)
-            return Status.OVERRUN  # which is never kept
+            return Status.OVERRUN  # a test case with this status is never kept
         finally:
             self._patches.undo()
 
 
 class InnerCalls:
-    """What is known about the calls of one plain test. `mark_of` returns a fingerprint."""
+    """The state of the `@given` calls in one plain test.
+
+    `mark_of` returns an error's fingerprint.
+    """
 
     def __init__(
         self, suite: TestSuite, test: str, mark_of: Callable[[BaseException], str]
@@ -65,17 +68,22 @@ class InnerCalls:
         self._suite, self._test, self._mark_of = suite, test, mark_of
         self.labels: dict[str, None] = {}
         self._expected: set[str] = set()
-        """Calls whose failure the test catches. They are left to Hypothesis."""
+        """The calls whose failure the test catches.
+
+        Hypothesis runs them, and they are not fuzzed.
+        """
         self._failing: dict[str, set[str]] = {}
-        """Calls that fail the test, each with the names of the exception types."""
+        """The calls that fail the test, each with the names of the exception types."""
         self._first: dict[str, Sequence[Any]] = {}
         self._confirmed: set[str] = set()
-        """Fingerprints of failures around the calls that also happen without the farm's engine."""
+        """The fingerprints of failures outside the calls that also happen with Hypothesis's own
+        engine.
+        """
         self._sensitive = False
         """Whether the code around the calls fails only with the farm's engine."""
         self._in_thread = False
         self._runs = collections.Counter[str]()
-        """The number of runs in which each call was to be fuzzed."""
+        """The number of runs in which each call was selected for fuzzing."""
 
     @property
     def is_all_expected(self) -> bool:
@@ -93,7 +101,10 @@ class InnerCalls:
             yield "the code after its @given calls is not checked: it relies on Hypothesis's engine"
 
     def turn(self, explore: Callable[[str, SuiteCase], None], after: str | None) -> Ended:
-        """Run the test with `explore` for its calls, and return an outcome that can be trusted."""
+        """Run the test, passing each `@given` call to `explore`.
+
+        Return the outcome, without any failure that only the farm's engine causes.
+        """
         for _ in range(MAX_RUNS):
             ended, held = self._run(explore, after)
             if held is not None:

@@ -1,8 +1,7 @@
-"""Names of Hypothesis that it promises to nobody, and that this engine needs.
+"""The private names of Hypothesis that this engine needs.
 
-Hypothesis has no public way to run one test case from choices, nor to shrink one. What a release
-changes of these shows in one test, `test_internals.py`; nothing else of the farm imports such
-names.
+Hypothesis has no public way to run or shrink one test case from choices. No other module of the
+farm imports private names, and `test_internals.py` detects when a release changes them.
 """
 
 import functools
@@ -31,16 +30,20 @@ from hypothesis.stateful import Rule, RuleStrategy
 from fuzzfarm.targets.support.unpatched import unpatched
 
 ITEM: Final = calc_label_from_name("one more from many()")
-"""Label of the span of one item of a list, set or dictionary, and of the choice that ends them."""
+"""The label of the span of one item of a list, set or dictionary, and of the choice that ends the
+collection.
+"""
 
 
 def rules_of(test: Any) -> frozenset[str]:
-    """Names of the rules of the machine that a test runs; none for any other test."""
+    """Return the rule names of the state machine that a test runs, or an empty set for any other
+    test.
+    """
     names = getattr(getattr(test, "__code__", None), "co_freevars", ())
     cells = dict(zip(names, getattr(test, "__closure__", None) or (), strict=True))
     cell = cells.get("state_machine_factory")
     machine: Any = None if cell is None else cell.cell_contents
-    if hasattr(machine, "setup_state"):  # since 6.136; `rules` before
+    if hasattr(machine, "setup_state"):  # since Hypothesis 6.136
         rules = machine.setup_state().rules
     else:
         rules = machine.rules() if hasattr(machine, "rules") else ()
@@ -48,27 +51,30 @@ def rules_of(test: Any) -> frozenset[str]:
 
 
 class _Seeding:
-    """Stand-in for Hypothesis's `PRNGSession` that never ends."""
+    """A replacement for Hypothesis's `PRNGSession` that never restores the earlier random
+    states."""
 
     def __init__(self) -> None:
         self._seed: Callable[[], None] = get_seeder_and_restorer()[0]
         self._has_numpy = "numpy" in sys.modules
 
     def reseed(self) -> None:
-        """Seed all generators that Hypothesis manages; a subject may import numpy's at any time."""
+        """Seed all generators that Hypothesis manages, including numpy's if it was imported
+        meanwhile.
+        """
         if not self._has_numpy and "numpy" in sys.modules:
             self._seed, self._has_numpy = get_seeder_and_restorer()[0], True
         self._seed()
 
 
 def spare_random_states(state: Any) -> None:
-    """Have the test cases of `state` begin with seeded generators as ever, but without copies of
-    their states, which take a third of a small test's time.
+    """Stop Hypothesis from copying random states, which takes a third of a small test's time.
 
-    Hypothesis makes them to give the old states back after each test case, and to warn of
-    strategies that use the module `random`: a process that only explores one test needs neither.
+    Test cases still start with seeded generators. Hypothesis uses the copies to restore the states
+    after each test case, and to warn about strategies that use the module `random`. A process that
+    only fuzzes one test needs neither.
     """
-    vars(state)["_prng_session"] = _Seeding()  # releases without sessions never look there
+    vars(state)["_prng_session"] = _Seeding()  # releases without sessions ignore this
     if vars(control).get("random") is random:
         vars(control)["random"] = types.SimpleNamespace(**{**vars(random), "getstate": tuple})
 
@@ -77,7 +83,8 @@ def spare_random_states(state: Any) -> None:
 def protect_unicode_tables() -> tuple[types.CodeType, ...]:
     """Make Hypothesis cache its Unicode tables on the real disk; return the code that builds them.
 
-    Building them takes seconds of the first test case that draws a text, which is no hang.
+    Building them takes seconds in the first test case that draws text, which must not count as a
+    hang.
     """
     builders = {name: getattr(charmap, name) for name in ("charmap", "intervals_from_codec")}
     vars(charmap).update({name: unpatched(builder) for name, builder in builders.items()})

@@ -1,4 +1,5 @@
-"""Makes a test case from another: values changed, spans spliced, deleted, repeated, swapped."""
+"""Mutates a test case by changing its values or by splicing, deleting, repeating or swapping
+spans."""
 
 from __future__ import annotations
 
@@ -12,19 +13,19 @@ from fuzzfarm.harness.engines.choices.trees import Close, Span, Token, Value
 from fuzzfarm.harness.engines.choices.values import Values, gap, moved, replaced
 
 _COPIED: Final = 0.2
-"""How often a value becomes another one of the same test case."""
+"""The probability that a value is replaced by another value of the same test case."""
 _LEARNT: Final = 200
-"""Mutations after which the ways are weighed again."""
+"""The number of mutations after which the weights of the mutation operators are recomputed."""
 _MOST: Final = 4.0
-"""How many times as often as usual, or as seldom, a way is taken at most."""
+"""The largest factor by which an operator's weight may rise above or fall below its default."""
 _LOOKS: Final = 20
-"""Pairs of operands that are looked for in a test case before it is mutated otherwise."""
+"""The number of operand pairs to search for in a test case before another operator is tried."""
 _LENGTH: Final = 0.1
-"""How often numbers that were compared are taken for lengths of texts."""
+"""The probability of treating compared integers as the lengths of strings."""
 _STOP: Final = 3
-"""Tokens of a span that only says that nothing comes any more."""
+"""The number of tokens in a span that only marks the end of a sequence."""
 Frame = tuple[list[Token], list[Token]]
-"""What stands before and behind a span within another one."""
+"""The tokens before and after an inner span, within an enclosing span."""
 _OF_VALUES: Final = {"compared": 25.0, "values": 20.0, "words_in": 12.0, "blend": 4.0}
 _OF_SPANS: Final = {
     "longer": 13.0,
@@ -38,12 +39,12 @@ _OF_SPANS: Final = {
     "nest": 8.0,
     "hoist": 3.0,
 }
-"""Ways to mutate and how often each is tried; measured on `fuzz bench choices`."""
+"""The default weights of the mutation operators, as tuned with `fuzz bench choices`."""
 _WAYS: Final = {**_OF_VALUES, **_OF_SPANS}
 
 
 class Mutator:
-    """`words` are strings and numbers that the code under test knows."""
+    """A mutator of the test cases in a pool. `words` are constants from the code under test."""
 
     def __init__(self, pool: Pool, rng: random.Random, words: Sequence[Value] = ()) -> None:
         self._pool = pool
@@ -53,17 +54,22 @@ class Mutator:
         self._yields = Yields(_WAYS)
 
     def repair(self, entry: Entry) -> list[Token] | None:
-        """What a mutation broke is put right: a value becomes what it is compared with now."""
+        """Repair a mutant by replacing a value with the operand that it is now compared with.
+
+        Return None if no such value is found.
+        """
         return self._compared(entry, list(entry.tree.tokens))
 
     def mutate(self, entry: Entry) -> list[Token]:
-        """Tokens for the next test case."""
+        """Mutate an entry with a randomly chosen operator, and return the tokens of the new test
+        case.
+        """
         if len(self._words) != self._known_words:  # the subject has imported another module
             self._known_words = len(self._words)
             self._change = Values(self._rng, self._words)
         if not entry.tree.values:
             return []
-        # Of a single value, nothing can be spliced, repeated or left out.
+        # A test case with a single value has nothing to splice, repeat or delete.
         ways = _WAYS if len(entry.tree.values) > 1 else _OF_VALUES
         weights = [self._yields.weights[name] for name in ways]
         for name in self._rng.choices([*ways], weights, k=4):
@@ -75,24 +81,27 @@ class Mutator:
         return self._values(entry, list(entry.tree.tokens))
 
     def learn(self, fresh: bool) -> None:
-        """Whether the latest of `mutate` showed something new."""
+        """Record whether the latest result of `mutate` had a new feature."""
         self._yields.count(fresh)
 
     def way(self, name: str, entry: Entry) -> list[Token] | None:
-        """Tokens as the way `name` changes them; None where there is nothing that it can change."""
+        """Apply the mutation operator `name`.
+
+        Return the new tokens, or None if it does not apply.
+        """
         way: Callable[[Entry, list[Token]], list[Token] | None] = getattr(self, f"_{name}")
         return way(entry, list(entry.tree.tokens))
 
-    # values
+    # Operators on values
 
     def _compared(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """A value that was compared in vain becomes what it was compared with."""
+        """Replace a value that failed a comparison with the operand that it was compared with."""
         rng = self._rng
         if not entry.operands:
             return None
         for _ in range(_LOOKS):
             old, new = self._operands(entry)
-            if type(new) is int:  # an order changes beside the other one, not at it
+            if type(new) is int:  # an ordering may flip only next to the other operand
                 new += rng.choice((0, 0, 0, 1, -1))
             found = [
                 (at, made)
@@ -101,7 +110,8 @@ class Mutator:
                 for made in replaced(value, old, new, rng)
             ]
             if not found and type(old) is int and type(new) is int:
-                # What was compared came of some number by a sum, or is a length: by as much.
+                # The operand may be a sum or a length, so shift a number or a length by the
+                # difference.
                 by = new - old
                 moves = [
                     (at, moved(value, by))
@@ -119,7 +129,10 @@ class Mutator:
         return None
 
     def _operands(self, entry: Entry) -> Operands:
-        """Operands of comparisons, each pair once in either order before any comes again."""
+        """Return an operand pair of the entry.
+
+        Each pair is used once in both orders before any repeats.
+        """
         if entry.waiting is None:
             both = {*entry.operands, *((right, left) for left, right in entry.operands)}
             entry.waiting = sorted(both, key=lambda _: self._rng.random())
@@ -141,7 +154,11 @@ class Mutator:
         return tokens
 
     def _copied(self, entry: Entry, place: int) -> Value | None:
-        """Value that is drawn alike elsewhere, sometimes: steps that go together name one thing."""
+        """Sometimes return another value of this test case with the same type and constraints, so
+        that related steps share a key.
+
+        Otherwise return None.
+        """
         node = entry.tree.nodes[place]
         if self._rng.random() >= _COPIED or node is None or node.type == "boolean":
             return None
@@ -156,7 +173,7 @@ class Mutator:
         return self._rng.choice(alike) if alike else None
 
     def _words_in(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """Words of the code go into a text: before it, behind it, or anywhere."""
+        """Insert words from the code at the start, at the end or anywhere in a string."""
         rng = self._rng
         texts = [at for at in entry.tree.values if isinstance(tokens[at], str | bytes)]
         if not texts:
@@ -166,7 +183,7 @@ class Mutator:
         return tokens
 
     def _blend(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """A text goes on as one of another test case does."""
+        """Replace the end of a string with the end of a string from a random pool entry."""
         rng = self._rng
         at = rng.choice(entry.tree.values)
         text: Any = tokens[at]
@@ -181,13 +198,15 @@ class Mutator:
         tokens[at] = text[: gap(len(text), rng)] + behind[rng.randrange(len(behind)) :]
         return tokens
 
-    # spans
+    # Operators on spans
 
     def _span(self, entry: Entry) -> Span | None:
         return self._rng.choice(entry.tree.spans) if entry.tree.spans else None
 
     def _longer(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """What ended goes on: the last span is cut off if all it says is that nothing follows."""
+        """Extend the test case by removing its last span, if that span only marks the end of a
+        sequence.
+        """
         ends = [span for span in entry.tree.spans if span.parent == 0]
         if not ends or ends[-1].end - ends[-1].begin > _STOP or ends[-1].end != len(tokens) - 1:
             return None
@@ -196,7 +215,7 @@ class Mutator:
         return tokens[: ends[-1].begin]
 
     def _again(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """Tokens in which one span is drawn anew, or all from there on."""
+        """Redraw one span at random, or everything from that span on."""
         span = self._span(entry)
         if span is None:
             return None
@@ -206,7 +225,7 @@ class Mutator:
         return tokens
 
     def _splice(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """A span becomes one of the same strategy from any entry."""
+        """Replace a span with a span of the same strategy from any pool entry."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
         if span is None or not others:
@@ -216,7 +235,7 @@ class Mutator:
         return tokens
 
     def _insert(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """Tokens with a span of another entry before or behind one of their own."""
+        """Insert a span from any pool entry before or after a span of the same strategy."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
         if span is None or not others:
@@ -234,7 +253,7 @@ class Mutator:
         return tokens
 
     def _repeat(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """A span comes again, here or at a sibling of the same strategy."""
+        """Duplicate a span, next to itself or next to a sibling of the same strategy."""
         span = self._span(entry)
         if span is None:
             return None
@@ -258,9 +277,10 @@ class Mutator:
         ]
 
     def _nest(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """What a recursive strategy drew goes into itself, several levels deep at once.
+        """Nest the value of a recursive strategy inside itself, possibly several levels at once.
 
-        Around a span comes what is around it already, or what is around one like it elsewhere.
+        The span is wrapped in the tokens that already enclose it, or in tokens that enclose a span
+        of the same strategy in any pool entry.
         """
         span = self._span(entry)
         if span is None:
@@ -275,7 +295,9 @@ class Mutator:
         return tokens
 
     def _frame(self, label: int) -> Frame | None:
-        """Tokens around a span within another one of its label, in any entry."""
+        """Return the tokens that surround a span within a span of the same label, from any pool
+        entry.
+        """
         others = self._pool.spans(label)
         if not others:
             return None
@@ -288,7 +310,7 @@ class Mutator:
         return other.tree.tokens[begin : inner.begin], other.tree.tokens[inner.end : end]
 
     def _hoist(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """A span becomes one like it from within."""
+        """Replace a span with a span of the same strategy that is nested inside it."""
         span = self._span(entry)
         within = _within(entry, span.label, span.begin, span.end) if span else []
         if span is None or not within:
@@ -298,7 +320,7 @@ class Mutator:
         return tokens
 
     def _cross(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
-        """Tokens whose rest, from a span on, is another entry's."""
+        """Cross over: replace everything from a span on with the tail of another pool entry."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
         if span is None or not others:
@@ -308,7 +330,8 @@ class Mutator:
 
 
 class Yields:
-    """Which ways to mutate show something new: these are taken more often, within limits."""
+    """Adaptive weights that favour, within limits, the mutation operators that find new
+    features."""
 
     def __init__(self, usual: Mapping[str, float]) -> None:
         self._usual = usual
@@ -319,8 +342,10 @@ class Yields:
         self.latest = ""
 
     def count(self, fresh: bool) -> None:
-        """Count what the latest way found; now and then, weights are set anew and the past counts
-        half."""
+        """Record whether the latest operator found a new feature.
+
+        Every `_LEARNT` calls, recompute the weights and halve the old counts.
+        """
         if not self.latest:
             return
         self._tried[self.latest] += 1
@@ -330,7 +355,7 @@ class Yields:
             return
         mean = (sum(self._fresh.values()) + 1) / (sum(self._tried.values()) + 1)
         for name, usual in self._usual.items():
-            # As if each had been tried some more, with the mean success.
+            # Smooth the rate, as if each operator had had extra tries with the mean success rate.
             share = (self._fresh[name] + 1) / (self._tried[name] + 1 / mean)
             self.weights[name] = usual * min(max(share / mean, 1 / _MOST), _MOST)
             self._tried[name] /= 2
@@ -338,7 +363,8 @@ class Yields:
 
 
 def _siblings(entry: Entry, span: Span) -> list[Span]:
-    """Spans of the same strategy within the same one, itself too."""
+    """Return the spans with the same strategy and parent as this span, including the span
+    itself."""
     return [
         other
         for other in entry.tree.spans
@@ -347,7 +373,7 @@ def _siblings(entry: Entry, span: Span) -> list[Span]:
 
 
 def _within(entry: Entry, label: int, begin: int, end: int) -> list[Span]:
-    """Spans of this label between two places of a test case."""
+    """Return the spans with this label that lie strictly between two token positions."""
     return [
         one
         for one in entry.tree.spans
@@ -360,7 +386,9 @@ def _holds(one: Span, other: Span) -> bool:
 
 
 def _around(entry: Entry, span: Span) -> Frame | None:
-    """Tokens between a span and the nearest one around it of the same strategy."""
+    """Return the tokens between a span and the nearest enclosing span of the same strategy, or
+    None.
+    """
     around = [one for one in entry.tree.spans if one.label == span.label and _holds(one, span)]
     if not around:
         return None

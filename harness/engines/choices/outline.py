@@ -1,7 +1,8 @@
-"""Draws the outline of a test case: the steps of a machine, or the lists of any other test.
+"""Builds the outline of a test case: the steps of a state machine, or the lists of any other test.
 
-Hypothesis switches rules off by chance, and draws again when it meets one. So the meaning of a
-choice depends on all steps before it. An outline has the same steps with no rule switched off.
+Hypothesis disables rules at random, and draws again when it picks a disabled rule. The meaning of a
+choice therefore depends on all earlier steps. An outline has the same steps with every rule
+enabled, so that each step stands alone.
 """
 
 from __future__ import annotations
@@ -16,15 +17,18 @@ from fuzzfarm.harness.protocol.outlines import Item, Outline
 
 
 class Outliner:
-    """A watcher of what is drawn from `data`."""
+    """An observer of the draws from `data`, which builds the outline of the test case."""
 
     def __init__(self, data: ConjectureData) -> None:
         self._data = data
         self._steps: list[tuple[int, int, int]] = []
-        """Place of a step's first choice, number of its rule, and place of its first argument."""
+        """For each step: the index of its first choice, its rule number, and the index of its first
+        argument.
+        """
         self._chosen_at = 0
         self.rules: Sequence[Rule] = ()
-        """Rules of the machine in the order of their numbers, once a step is drawn."""
+        """The rules of the state machine in the order of their numbers, once a step has been
+        drawn."""
         self._usual = data.draw
         vars(data)["draw"] = self._draw
 
@@ -40,7 +44,7 @@ class Outliner:
         return value
 
     def outline(self) -> Outline:
-        """The outline of what was drawn, once the test case is over."""
+        """Return the outline of the draws. Call this after the test case has finished."""
         if not self._steps:
             return Outline(choices_to_bytes(self._data.choices), lists=_lists(self._data))
         choices = self._data.choices
@@ -49,22 +53,22 @@ class Outliner:
             step(number, choices[at:end])
             for (_, number, at), end in zip(self._steps, [*ends, len(choices)], strict=True)
         )
-        beginning = (*choices[:first], 0)  # 0: the chance that a rule is
+        beginning = (*choices[:first], 0)  # 0 is the probability that a rule is disabled
         return Outline(choices_to_bytes(beginning), steps)
 
 
 def step(number: int, choices: Sequence[Any]) -> bytes:
-    """Stored choices of a step: the number of its rule, and the choices that follow that."""
-    return choices_to_bytes((number, False, *choices))  # False: the rule is not switched off
+    """Serialize a step from the number of its rule and the choices that follow that number."""
+    return choices_to_bytes((number, False, *choices))  # False: the rule is not disabled
 
 
 def _lists(data: ConjectureData) -> tuple[tuple[Item, ...], ...]:
-    """Items of each list that has any, outer lists first."""
+    """Return the items of each non-empty list, outer lists first."""
     data.freeze()
     choices = data.choices
     found: dict[tuple[int, int | None], list[Item]] = {}
     for span in data.spans:
-        # An item begins with True; False says that there is no further one.
+        # An item begins with True. False marks the end of the list.
         if span.label == ITEM and span.start < span.end and choices[span.start] is True:
             found.setdefault((span.depth, span.parent), []).append((span.start, span.end))
     return tuple(tuple(items) for _, items in sorted(found.items()))

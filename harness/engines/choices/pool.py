@@ -1,4 +1,4 @@
-"""The test cases worth mutating: for each feature the smallest that shows it."""
+"""The pool of test cases to mutate, which holds the smallest test case for each feature."""
 
 from __future__ import annotations
 
@@ -14,53 +14,69 @@ from fuzzfarm.harness.engines.choices.states import Fact
 from fuzzfarm.harness.engines.choices.trees import Tree
 
 _OLD = 500
-"""Picks after which weights are computed again."""
+"""The number of picks after which the weights are recomputed."""
 _SOON = 20
-"""Choices between two weighings where an entry came in since: until then it weighs what it won."""
+"""The maximum number of picks until the weights are recomputed after an entry is added.
+
+Until then, the new entry has the weight of the features that it won.
+"""
 _FAMILIAR = 0.5
-"""How much less a feature weighs the more often it was seen: its count to this power."""
+"""The exponent that discounts common features: a feature's weight is divided by its count to this
+power.
+"""
 _AGAIN = 0.3
-"""What it weighs that a branch is taken several times, beside that it is taken."""
+"""The weight of taking a branch several times, relative to taking it once."""
 _LONG = 30
-"""Choices of a test case that weighs half as much as a very short one."""
+"""The number of choices at which a test case weighs half as much as a very short one."""
 _HEAVY = 200
-"""Bytes from which on an entry is heavy: a long text is one choice."""
+"""The size in bytes at which an entry's weight is halved.
+
+Size matters because a long string is only one choice.
+"""
 _UNFIT = 0.3
-"""What a test case weighs that the test itself refuses, beside one that it takes."""
+"""The weight of a test case that the test rejects, relative to one that it accepts."""
 
 Size = tuple[bool, int, int]
-"""Whether the test refuses it, choices, and bytes of them: so the smaller is the better one."""
+"""A sort key in which smaller is better: whether the test rejects the test case, its number of
+choices, and its size in bytes.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Near:
-    """Stands for the test case that came closest to a goal."""
+    """A feature that belongs to the test case that came closest to a goal."""
 
     goal: Goal
 
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Entry:
-    """A kept test case."""
+    """A test case in the pool."""
 
     tree: Tree
     size: Size
     operands: tuple[Operands, ...]
-    """What its execution compared in vain."""
+    """The operand pairs that its execution compared and found unequal."""
     reached: frozenset[Goal] = frozenset()
-    """Places of comparisons whose operands were equal."""
+    """The locations of the comparisons whose operands were equal."""
     owned: int = 0
-    """Features of which it is the smallest example."""
+    """The number of features for which this is the smallest test case."""
     waiting: list[Operands] | None = None
-    """Operands, in either order, that it has not been mutated by; None: by none so far."""
+    """The operand pairs, in both orders, that no mutation has used yet.
+
+    None means that none has been used.
+    """
 
 
 _WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2}
-"""What else than a branch weighs beside one that was seen as often. Of facts, there may be many."""
+"""The weight of other kinds of feature, relative to a branch that was seen equally often.
+
+Facts weigh little because there may be many.
+"""
 
 
 class Pool:
-    """Entries, and which feature belongs to which of them."""
+    """The test cases to mutate, and the entry that owns each feature."""
 
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng
@@ -68,14 +84,16 @@ class Pool:
         self._apart: dict[Goal, float] = {}
         self._seen: collections.Counter[Feature] = collections.Counter()
         self._tried: collections.Counter[Goal] = collections.Counter()
-        """Executions that saw a goal since one came closer to it."""
+        """The number of executions that reached each goal's location since one last came closer to
+        it.
+        """
         self._weighed: list[Entry] = []
         self._weights: list[float] = []
-        """Sums of weights, each of an entry with all before it."""
+        """The cumulative weights of the entries in `_weighed`."""
         self._picks = 0
         self._places: dict[int, list[tuple[Entry, int, int]]] = collections.defaultdict(list)
         self._gone = 0
-        """Entries that are gone, but whose spans are among the places still."""
+        """The number of removed entries whose spans are still in the span index."""
         self.entries: list[Entry] = []
 
     def __len__(self) -> int:
@@ -83,32 +101,33 @@ class Pool:
 
     @property
     def features(self) -> int:
-        """Distinct features that entries show."""
+        """The number of distinct features that the entries own."""
         return len(self._owners)
 
     @property
     def branches(self) -> int:
-        """Number of known features that are branches."""
+        """The number of distinct branches among the known features."""
         return len({branch_of(feature) for feature in self._owners if type(feature) is int})
 
     def has_seen_a_branch(self) -> bool:
-        """Return whether any execution took a branch, also a failing one."""
+        """Return whether any execution, including a failing one, took a branch."""
         return any(type(feature) is int for feature in self._seen)
 
     def has_seen(self, feature: Feature) -> bool:
-        """Whether any execution showed the feature."""
+        """Return whether any execution had the feature."""
         return feature in self._seen
 
     def see(self, features: Iterable[Feature]) -> None:
-        """Count one execution."""
+        """Count the features of one execution."""
         self._seen.update(features)
 
     def gains(
         self, features: Iterable[Feature], apart: Mapping[Goal, float], size: Size
     ) -> tuple[list[Feature], bool]:
-        """Which features are new, or shown by something smaller; and whether one is new.
+        """Return the features that a test case would win, and whether any of them is new.
 
-        `apart` counts as one feature for each goal that came closer than ever.
+        A test case wins a feature that is new or whose owner is larger. Each goal in `apart` that
+        it came closer to than any earlier test case counts as a new feature.
         """
         won: list[Feature] = []
         fresh = False
@@ -141,7 +160,10 @@ class Pool:
             owner.owned -= 1
 
     def add(self, entry: Entry, won: Iterable[Feature]) -> list[Entry]:
-        """Let it own these features; returns entries that own nothing any more, and are gone."""
+        """Add an entry as the owner of the features in `won`.
+
+        Remove and return the entries that own no feature any more.
+        """
         weight = 0.0
         for feature in won:
             before = self._owners.get(feature)
@@ -162,7 +184,7 @@ class Pool:
         return gone
 
     def pick(self) -> Entry:
-        """An entry by chance, likelier the rarer its features are."""
+        """Return a random entry, favouring entries with rare features."""
         if self._picks <= 0:
             self._weigh()
         self._picks -= 1
@@ -177,17 +199,17 @@ class Pool:
         self._picks = _OLD
 
     def _weight(self, feature: Feature, entry: Entry) -> float:
-        """What an entry weighs for being the smallest example of this."""
+        """Return the weight that an entry gets for owning this feature."""
         count = self._tried[feature.goal] if type(feature) is Near else self._seen[feature]
         weight = _WEIGHTS.get(type(feature), 1.0) * float(max(count, 1) ** -_FAMILIAR)
         if type(feature) is int and is_again(feature):
             weight *= _AGAIN
-        # What takes longer is worth less: in its time, others run several times.
+        # A long test case weighs less, because several short ones could run in the same time.
         unfit, choices, size = entry.size
         return weight * (_UNFIT if unfit else 1.0) / (1 + choices / _LONG) / (1 + size / _HEAVY)
 
     def spans(self, label: int) -> list[tuple[Entry, int, int]]:
-        """Spans of this label in all entries, as (entry, begin, end)."""
+        """Return the spans with this label in all entries, as (entry, begin, end)."""
         if self._gone > len(self.entries):
             self._gone = 0
             self._places.clear()

@@ -1,4 +1,4 @@
-"""A test case in the words of Hypothesis: lines that a person puts above the test."""
+"""Formats a test case as Hypothesis decorators that a user can paste above the test."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.engines.choices.internals import encode_failure, nicerepr
 
 LONGEST: Final = 2000
-"""Characters of a line that is worth copying."""
+"""The maximum length in characters of the arguments of an `@example` line."""
 
 
 def reproduce_failure(choices: Sequence[Any]) -> str:
-    """The decorator that runs exactly these choices, with this version of Hypothesis."""
+    """Return the decorator that replays exactly these choices with this version of Hypothesis."""
     return f"@reproduce_failure({__version__!r}, {encode_failure(choices)!r})"
 
 
 @contextlib.contextmanager
 def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
-    """While it lasts, `say` the decorator `@example` of each test case before its test runs.
+    """Within this context, pass each test case's `@example` line to the callback before the test
+    runs.
 
-    There is no such decorator for values that are drawn within the test, or whose `repr` is not
-    Python code.
+    No line is produced if values are drawn inside the test, or if their `repr` is not Python code.
     """
     given = state.stuff.given_kwargs
     test = state.test
@@ -43,7 +43,7 @@ def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
                 say(f"@example({shown})")
         return test(*arguments, **named)
 
-    if not state.print_given_args:  # a machine: its steps are told
+    if not state.print_given_args:  # a state machine prints its steps instead
         yield
         return
     state.test = telling

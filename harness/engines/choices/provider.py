@@ -1,4 +1,5 @@
-"""Where a test's choices come from: a tree of earlier ones as far as it fits, else chance."""
+"""Supplies a test's choices from a tree of earlier choices where it fits, and randomly
+elsewhere."""
 
 from __future__ import annotations
 
@@ -24,26 +25,37 @@ from fuzzfarm.harness.protocol import last_input
 _OWN: Final = re.compile(
     r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*|\.targets(\.\w+)?)?"
 )
-"""Modules of the farm itself; those of a target are in a package of `targets`."""
+"""A pattern for the farm's own modules. It does not match the modules inside a target's package."""
 _RARE: Final = 1e-3
-"""A boolean this unlikely ends something, such as the steps of a machine."""
+"""The probability below which a boolean is assumed to end a sequence, such as a state machine's
+steps.
+"""
 _AGAIN: Final = 0.3
-"""How often chance draws what was drawn alike before: steps that go together name one thing."""
+"""The probability that a random draw reuses an earlier value with the same constraints, so that
+related steps share a key.
+"""
 _WIDE: Final = 64
-"""Numbers between bounds that are further apart are seldom the same by chance."""
+"""The size of an integer range from which on two random draws are rarely equal."""
 _ALONE: Final = 1 << 60
-"""Deeper than any test: nothing is read from the tree."""
+"""A nesting depth that no test reaches.
+
+With this value in `_lost`, nothing is read from the tree.
+"""
 
 
 def pass_over_own_modules() -> None:
-    """Keep Hypothesis from drawing constants of the farm's code, which it takes for a user's in a
-    checkout."""
+    """Stop Hypothesis from drawing constants from the farm's code, which it mistakes for user code
+    in a source checkout.
+    """
     seen: set[int] = getattr(providers, "_seen_modules", set())
     seen.update(id(module) for name, module in list(sys.modules.items()) if _OWN.fullmatch(name))
 
 
 class Guided(HypothesisProvider):
-    """Reads a tree span by span. `stop`: chance of unlikely booleans where the tree has none."""
+    """A Hypothesis provider that reads choices from a tree, span by span.
+
+    `stop` is the probability of True for a very unlikely boolean for which the tree has no value.
+    """
 
     def __init__(
         self, data: ConjectureData | None, /, *, tokens: Sequence[Token] = (), stop: float = 0.0
@@ -54,14 +66,21 @@ class Guided(HypothesisProvider):
         self._at = 0
         self._stop = stop
         self._within = False
-        """Hypothesis draws parts of a value by itself: these are no choices of the test."""
+        """Whether Hypothesis is drawing the parts of one value internally.
+
+        Those are not choices of the test.
+        """
         self._drawn: dict[Hashable, list[Any]] = {}
-        """Values of this test case, by what they are like."""
+        """The values drawn in this test case, grouped by type and constraints."""
         self._lost = 0 if tokens else _ALONE
-        """Spans begun since one that the tree does not have here."""
+        """The nesting depth inside a span that the tree does not have, or 0 while the tree
+        matches."""
 
     def span_start(self, label: int, /) -> None:
-        """Enter the tree's span if it has one of this label here."""
+        """Enter the tree's next span if it has this label.
+
+        Otherwise draw randomly until the span ends.
+        """
         if self._lost:
             self._lost += 1
             return
@@ -73,7 +92,7 @@ class Guided(HypothesisProvider):
         self._lost = 1
 
     def span_end(self, _discard: bool, /) -> None:
-        """Leave the span, and what the tree has left in it."""
+        """Leave the span, and skip the tokens that the tree still has in it."""
         if self._lost:
             self._lost -= 1
             return
@@ -88,7 +107,7 @@ class Guided(HypothesisProvider):
         self._at = at
 
     def _next(self, kind: type, constraints: Any) -> Any:
-        """The tree's value, if it has one that is allowed here."""
+        """Return the tree's next value, or None if there is none or it violates the constraints."""
         if self._lost or self._within or self._at >= self._count:
             return None
         value = self._tokens[self._at]
@@ -101,7 +120,9 @@ class Guided(HypothesisProvider):
         return value if choice_permitted(allowed, constraints) else None
 
     def draw_boolean(self, p: float = 0.5) -> bool:
-        """As Hypothesis, but for what the tree says."""
+        """Return the tree's next value if it is a permitted boolean, and otherwise draw one
+        randomly.
+        """
         value = self._next(bool, {"p": p})
         if value is not None:
             return bool(value)
@@ -110,22 +131,28 @@ class Guided(HypothesisProvider):
         return super().draw_boolean(p)
 
     def draw_integer(self, *args: Any, **kwargs: Any) -> int:
-        """As Hypothesis, but for what the tree says."""
+        """Return the tree's next value if it is a permitted integer, and otherwise draw one
+        randomly.
+        """
         value: int = self._draw(int, super().draw_integer, args, kwargs)
         return value
 
     def draw_float(self, *args: Any, **kwargs: Any) -> float:
-        """As Hypothesis, but for what the tree says."""
+        """Return the tree's next value if it is a permitted float, and otherwise draw one
+        randomly."""
         value: float = self._draw(float, super().draw_float, args, kwargs)
         return value
 
     def draw_string(self, *args: Any, **kwargs: Any) -> str:
-        """As Hypothesis, but for what the tree says."""
+        """Return the tree's next value if it is a permitted string, and otherwise draw one
+        randomly.
+        """
         value: str = self._draw(str, super().draw_string, args, kwargs)
         return value
 
     def draw_bytes(self, *args: Any, **kwargs: Any) -> bytes:
-        """As Hypothesis, but for what the tree says."""
+        """Return the tree's next value if it is permitted bytes, and otherwise draw bytes
+        randomly."""
         value: bytes = self._draw(bytes, super().draw_bytes, args, kwargs)
         return value
 
@@ -153,13 +180,13 @@ class Guided(HypothesisProvider):
 
 
 def _is_wide(constraints: Any) -> bool:
-    """Whether chance rarely draws the same twice."""
+    """Return whether the range is so wide that random draws rarely repeat a value."""
     least, most = constraints.get("min_value"), constraints.get("max_value")
     return least is None or most is None or most - least >= _WIDE
 
 
 def _likeness(kind: type, constraints: Any) -> Hashable:
-    """Key that choices have in common where one can stand for the other."""
+    """Return a key that is equal for choices whose values are interchangeable."""
     told = constraints.get
     bounds = (told("min_value"), told("max_value"), told("min_size"), told("max_size"))
     return (kind, id(told("intervals")), bounds)
@@ -167,15 +194,20 @@ def _likeness(kind: type, constraints: Any) -> Hashable:
 
 @functools.lru_cache(1 << 12, typed=True)
 def _number(value: int) -> bytes:
-    """A whole number or boolean as Hypothesis stores it: mostly, it was stored before."""
+    """Serialize an integer or boolean as Hypothesis does.
+
+    This is cached because most values repeat.
+    """
     return choices_to_bytes((value,))
 
 
 class Recorder(DataObserver):
-    """Writes each choice into a mapped file before the test goes on: a death does not lose them."""
+    """An observer that writes each choice to the last-input file, where it survives a process
+    crash.
+    """
 
     def __init__(self, memory: mmap.mmap, execution: int, before: bytes = b"") -> None:
-        """`before` goes before the choices: what test they are for."""
+        """Start recording an execution. `before` is a prefix that identifies the test."""
         self._memory = memory
         self._at = last_input.HEADER_BYTES + len(before)
         self._header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
@@ -183,7 +215,7 @@ class Recorder(DataObserver):
         self._header[0], self._header[1] = len(before) + 1, execution
 
     def note(self, value: Any) -> None:
-        """Write one choice behind the others."""
+        """Append one choice to the file, unless the file is full."""
         told = _number(value) if isinstance(value, int) else choices_to_bytes((value,))
         end = self._at + len(told)
         if end <= len(self._memory):
@@ -192,21 +224,21 @@ class Recorder(DataObserver):
             self._header[0] = end - last_input.HEADER_BYTES + 1
 
     def draw_boolean(self, value: bool, **_terms: Any) -> None:
-        """Note the choice."""
+        """Record a boolean choice."""
         self.note(value)
 
     def draw_integer(self, value: int, **_terms: Any) -> None:
-        """Note the choice."""
+        """Record an integer choice."""
         self.note(value)
 
     def draw_float(self, value: float, **_terms: Any) -> None:
-        """Note the choice."""
+        """Record a float choice."""
         self.note(value)
 
     def draw_string(self, value: str, **_terms: Any) -> None:
-        """Note the choice."""
+        """Record a string choice."""
         self.note(value)
 
     def draw_bytes(self, value: bytes, **_terms: Any) -> None:
-        """Note the choice."""
+        """Record a bytes choice."""
         self.note(value)

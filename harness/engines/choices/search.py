@@ -1,4 +1,4 @@
-"""The search for one test within a worker: explored, and made smaller where it fails."""
+"""The search for one test in a worker, which fuzzes the test and shrinks its failing test cases."""
 
 from __future__ import annotations
 
@@ -26,19 +26,25 @@ from fuzzfarm.harness.workers.lifecycle import BROKE, refuse
 from fuzzfarm.targets.toolkit import vocabulary
 
 SHRINK_S: Final = 3.0
-"""CPU seconds for making the first example of a failure smaller."""
+"""The CPU seconds for shrinking the first test case of a failure."""
 FIRST_SHRINK_S: Final = 0.4
-"""CPU seconds of the first try at that in a hunt; each further try has twice as many."""
+"""The CPU seconds of the first shrinking attempt in a time-limited run.
+
+Each further attempt gets twice as long.
+"""
 HEAD_START_S: Final = 1.0
-"""CPU seconds that a hunt explores before its first try."""
+"""The CPU seconds for which a time-limited run fuzzes before its first shrinking attempt."""
 SHRINK_SHARE: Final = 0.15
-"""Part of the time of a test that this may take."""
+"""The fraction of a test's time that shrinking may take."""
 
 
 @dataclasses.dataclass(slots=True)
 class Surroundings:
-    """What all searches of a worker share. `memory` holds the choices of the current test case;
-    None where the test itself writes down what it is given."""
+    """The state that all searches of a worker share.
+
+    `memory` receives the choices of the current test case. It is None if the test records its input
+    itself.
+    """
 
     channel: Channel
     keeper: Keeper
@@ -46,30 +52,38 @@ class Surroundings:
     memory: mmap.mmap | None
     words: Sequence[Value] = ()
     executions: int = 0
-    """Number of executions of all searches of the worker."""
+    """The total number of executions of all searches in the worker."""
     stopping: bool = False
-    """The worker was told to end: nothing that takes long goes on."""
+    """Whether the worker was asked to stop, so that slow work must be abandoned."""
     steady: bool = False
-    """Time is told by counting."""
+    """Whether the run is deterministic, and measures time by counting executions."""
     hunts: bool = False
-    """The check may have many bugs, and only seconds for all: to find goes before to shrink."""
+    """Whether finding failures takes priority over shrinking them.
+
+    A time-limited run may have only seconds for a check with many bugs.
+    """
 
     def clock(self, usual: Callable[[], float]) -> Callable[[], float]:
-        """What tells seconds: the usual clock, or executions, as if each took as long."""
+        """Return the `usual` clock, or in a deterministic run a clock that counts executions."""
         return (lambda: self.executions / STEADY_PER_S) if self.steady else usual
 
 
 STEADY_PER_S: Final = 1000
-"""Executions that stand for a second where no clock may tell it."""
+"""The number of executions that count as one second in a deterministic run."""
 MANY: Final = 200
-"""Test cases of which one at least should be valid, and run each rule."""
+"""The number of test cases after which at least one should have been valid, and every rule should
+have run.
+"""
 Form = Callable[[bytes], bytes]
-"""Function from the choices of the latest execution, as Hypothesis stores them, to what is kept."""
+"""A function that converts the serialized choices of the latest execution to the input to store."""
 
 
 class Search:
-    """Explores one test. `form` says what is kept of a test case, `name` goes before its choices
-    while it runs."""
+    """The search for one test.
+
+    `form` converts a test case to the input to store. `name` is the prefix of the choices in the
+    last-input file while a test case runs.
+    """
 
     def __init__(
         self,
@@ -80,26 +94,34 @@ class Search:
         form: Form = bytes,
         smaller: Callable[[bytes], None] = lambda _: None,
     ) -> None:
-        """`smaller` is told of each failing test case, and when it became smaller."""
+        """Create a search.
+
+        `smaller` is called with the first test case of each failure, and again after each shrinking
+        attempt.
+        """
         pass_over_own_modules()
         self._around = around
         self._name = name
         self._form = form
         self._smaller = smaller
         self._failing: list[tuple[str, bytes, float]] = []
-        """Fingerprints and test cases that are to be made smaller, with the seconds for a try."""
+        """The failures waiting to be shrunk: fingerprint, test case, and seconds for the next
+        attempt.
+        """
         self._first_s = FIRST_SHRINK_S if around.hunts else SHRINK_S
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.hunts else -SHRINK_S
-        """Seconds that count against its share for shrinking."""
+        """The seconds that count against the share of time for shrinking."""
         self.marks: set[str] = set()
-        """Fingerprints of its failures."""
+        """The fingerprints of this test's failures."""
         self.explorer = Explorer(
             case, around.feedback, rng, self._keep, words=around.words, recorder=self._record
         )
 
     @property
     def warning(self) -> str:
-        """Warning for a person about the test, after enough test cases; empty: none."""
+        """A warning for the user if the test is ineffective after `MANY` test cases, or an empty
+        string.
+        """
         explorer = self.explorer
         if explorer.executions < MANY:
             return ""
@@ -110,12 +132,15 @@ class Search:
         return f"rules that never ran: {', '.join(idle)}" if idle else ""
 
     def step(self) -> bytes | None:
-        """Test case to be stored, when one more execution showed something new; else None."""
+        """Run one more test case.
+
+        Return the input to store if it had a new feature, and None otherwise.
+        """
         found = self.explorer.step()
         return None if found is None else self._form(cases.stored(found))
 
     def replay(self, choices: Sequence[Any]) -> bool:
-        """Run a stored test case as it is; whether it is one worth mutating."""
+        """Run a stored test case unchanged, and return whether it was added to the pool."""
         entries = self.explorer.pool.entries
         latest = entries[-1] if entries else None
         self.explorer.replay(choices)
@@ -123,7 +148,7 @@ class Search:
         return bool(entries) and entries[-1] is not latest
 
     def shrink(self, spent_s: float, clock: Callable[[], float]) -> None:
-        """Make the first example of a failure smaller, if that took little of the time so far."""
+        """Shrink the next waiting failure, unless shrinking has used up its share of `spent_s`."""
         if not self._failing or self._shrinking_s > SHRINK_SHARE * spent_s:
             return
         mark, data, try_s = self._failing.pop(0)
@@ -136,7 +161,8 @@ class Search:
         )
         keeper.hand_over()
         self._smaller(best)
-        del self._failing[waiting:]  # what came up on the way was kept, and is small already
+        # Failures found while shrinking were recorded and are already small.
+        del self._failing[waiting:]
         if used_s() > end_s and try_s < SHRINK_S:
             self._failing.append((mark, best, 2 * try_s))
         self._shrinking_s += clock() - before_s
@@ -149,7 +175,8 @@ class Search:
         return Recorder(around.memory, around.executions, self._name)
 
     def _keep(self, error: BaseException, data: ConjectureData) -> None:
-        if not self._name:  # a test with a name is one of a user's suite, and any error its failure
+        # A named test is from a user's suite, where even a FarmError is a test failure.
+        if not self._name:
             refuse(error, self._around.channel)
         if self._around.keeper.is_blocked(error):
             return
@@ -157,17 +184,19 @@ class Search:
             told = cases.stored(data)
             self._around.keeper.keep(error, self._form(told))
             mark = self._around.keeper.mark_of(error)
-            if mark not in self.marks:  # new to this test, if not to the worker
+            if mark not in self.marks:  # new to this test, though the worker may know it
                 self.marks.add(mark)
                 self._failing.append((mark, told, self._first_s))
                 self._smaller(told)
-        except BaseException:  # our own bug: it must not look like one of the subject
+        except BaseException:  # our own bug must not look like a bug of the subject
             self._around.channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
 
 
 class _Smallest:
-    """A keeper of the smallest failing test case alone: a run tries only a few of one crash."""
+    """A failure recorder that keeps only the smallest test case, because a run confirms only a few
+    inputs per crash.
+    """
 
     def __init__(self, keeper: Keeper, form: Form) -> None:
         self._keeper, self._form = keeper, form
@@ -175,14 +204,17 @@ class _Smallest:
         self.mark_of = keeper.mark_of
 
     def keep(self, error: BaseException, data: bytes) -> None:
-        """Note a failure; of equal sizes the shrinker's later one is the simpler."""
+        """Record a failure unless it is larger than the best so far.
+
+        At equal size, the shrinker's later test case is simpler.
+        """
         let_go(error)
         formed = self._form(data)
         if self._best is None or len(formed) <= len(self._best[1]):
             self._best = error, formed
 
     def hand_over(self) -> None:
-        """Have the worker's keeper report it."""
+        """Pass the smallest failure to the worker's recorder, which reports it."""
         if self._best is not None:
             self._keeper.keep(*self._best)
 

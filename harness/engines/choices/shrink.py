@@ -1,4 +1,4 @@
-"""Makes a failing test case smaller, by Hypothesis's own shrinker, until it is told to stop."""
+"""Shrinks a failing test case with Hypothesis's own shrinker, until the caller's time is up."""
 
 from __future__ import annotations
 
@@ -23,30 +23,30 @@ from fuzzfarm.harness.engines.choices.internals import (
 
 
 class _OverError(BaseException):
-    """It is time to stop; no `except Exception` of Hypothesis keeps it."""
+    """The signal to stop shrinking. It is a BaseException, so that Hypothesis does not catch it."""
 
 
 class Executes(Protocol):
-    """Runs one test case; what the test raises escapes."""
+    """The interface of an object that runs single test cases."""
 
     def execute(self, data: ConjectureData) -> Status:
-        """Status of one test case; what the test raises escapes."""
+        """Run one test case and return its status. The test's exceptions propagate."""
 
 
 class Keeps(Protocol):
-    """Names and keeps failures, as `fuzzfarm.harness.workers.failure_recorder.Keeper`."""
+    """The interface of a failure recorder, such as `workers.failure_recorder.Keeper`."""
 
     def mark_of(self, error: BaseException, /) -> str:
-        """The fingerprint of a failure."""
+        """Return the fingerprint of a failure."""
 
     def keep(self, error: BaseException, data: bytes, /) -> str | None:
-        """Record it."""
+        """Record that `data` failed with `error`."""
 
 
 def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[ChoiceT]) -> None:
-    """Let Hypothesis shrink `choices`, as far as one run of its shrinker goes.
+    """Shrink `choices` with one run of Hypothesis's shrinker.
 
-    `test` marks the test cases that are interesting, and keeps the best; what it raises escapes.
+    `test` must mark the interesting test cases and remember the best one. Its exceptions propagate.
     """
     terms = settings(
         database=None,
@@ -56,7 +56,7 @@ def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[Choic
         suppress_health_check=list(HealthCheck),
     )
     runner = ConjectureRunner(test, settings=terms, random=random.Random(0))
-    with contextlib.suppress(RunIsComplete):  # as many steps as one run may take
+    with contextlib.suppress(RunIsComplete):  # the run has reached its step limit
         first: Any = runner.cached_test_function(choices)
         if first.status is Status.INTERESTING:
             runner.shrink(first, lambda case: case.status is Status.INTERESTING)
@@ -65,9 +65,10 @@ def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[Choic
 def shrink(
     executes: Executes, keeper: Keeps, mark: str, data: bytes, is_over: Callable[[], bool]
 ) -> bytes:
-    """The smallest test case that fails as `mark` says, of those found until `is_over`.
+    """Return the smallest test case with fingerprint `mark` that is found before `is_over()` is
+    true.
 
-    Whatever fails on the way is kept by `keeper`.
+    Every test case that fails with this fingerprint is passed to `keeper`.
     """
     choices = choices_from_bytes(data)
     best = data
@@ -80,7 +81,7 @@ def shrink(
         try:
             executes.execute(case)
             return
-        except BaseException as error:  # every escape is a finding; that is the farm's job
+        except BaseException as error:  # every exception from the test is a finding
             if keeper.mark_of(error) != mark:
                 return
             told = stored(case)
@@ -92,7 +93,7 @@ def shrink(
 
     if choices is None:
         return best
-    # Over, or it gave up, as where a test draws by more than choices: the best counts.
+    # Keep the best so far if time is up or the shrinker gives up, as it does on a flaky test.
     with contextlib.suppress(_OverError, StopTest, HypothesisException):
         run_shrinker(fails, choices)
     return best

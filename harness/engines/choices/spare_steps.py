@@ -1,4 +1,4 @@
-"""Draws steps of a machine that are not run: the minimizer tries each in place of several."""
+"""Generates spare steps of a state machine, which the minimizer tries in place of several steps."""
 
 from __future__ import annotations
 
@@ -14,14 +14,17 @@ from fuzzfarm.harness.engines.choices.internals import ConjectureData, Rule, Sta
 from fuzzfarm.harness.engines.choices.outline import step
 
 DRAWS: Final = 48
-"""Number of times that the arguments of each rule are drawn."""
+"""The number of times that the arguments of each rule are drawn."""
 Executor = Callable[[Any], Callable[[ConjectureData], Status]]
-"""Function from a test that `@given` made to what runs one of its test cases."""
+"""A function that takes a `@given` test and returns a function that runs one of its test cases."""
 
 
 def steps(rules: Sequence[Rule], executor: Executor) -> Iterator[bytes]:
-    """Stored choices of steps that all differ, the same ones every time. Rules take turns, as time
-    may run out; those that need what an earlier step made are left out."""
+    """Return the serialized choices of distinct steps, which are the same on every call.
+
+    The rules alternate, because the caller may run out of time. Rules that need a bundle from an
+    earlier step are left out.
+    """
     rows = [_of(number, rule, executor) for number, rule in enumerate(rules) if not rule.bundles]
     return filter(None, itertools.chain.from_iterable(itertools.zip_longest(*rows)))
 

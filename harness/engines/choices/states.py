@@ -1,7 +1,7 @@
-"""What a state machine looked like when it ended: small values that its objects hold.
+"""Derives coverage features from the small values that a state machine holds when it finishes.
 
-Coverage cannot tell the third right key of a code from the first: both take the same branches. The
-counters, flags and names in a machine's objects can.
+Branch coverage cannot distinguish the third correct digit of a combination from the first, because
+both take the same branches. The counters, flags and names in the machine's objects can.
 """
 
 from __future__ import annotations
@@ -18,18 +18,22 @@ from typing import Any, Final
 from hypothesis.stateful import RuleBasedStateMachine
 
 DEEPEST: Final = 4
-"""Attributes and items below the machine that are looked into."""
+"""The maximum depth of attributes and items that are inspected below the machine."""
 MOST_VALUES: Final = 60
-"""Values of one state that are looked at."""
+"""The maximum number of values that are inspected in one state."""
 MOST_OF_ONE: Final = 20
-"""What had more values than this is data: it no longer says which state it is."""
+"""The number of distinct values above which a location counts as data and stops yielding
+features."""
 MOST_PLACES: Final = 200
 _ITEMS: Final = 4
-"""Items of a container that are looked at, the latest."""
+"""The number of items, counted from the end, that are inspected in a container."""
 _SHORT: Final = 16
-"""Characters of a text that is a name rather than data."""
+"""The maximum length of a string that counts as a name rather than as data."""
 _EXACT: Final = 16
-"""Numbers below this are told apart; others by halves."""
+"""The magnitude below which integers are distinguished exactly.
+
+Others are grouped by bit length.
+"""
 _SEQUENCES: Final = frozenset({list, tuple, collections.deque})
 _SETS: Final = frozenset({set, frozenset})
 _MAPPINGS: Final = frozenset({dict, collections.defaultdict, collections.OrderedDict})
@@ -37,25 +41,29 @@ _CONTAINERS: Final = _SEQUENCES | _SETS | _MAPPINGS
 _OPAQUE: Final = frozenset({types.ModuleType, types.FunctionType, types.MethodType, float, complex})
 _BUNDLED: Final = "names_to_values"
 _OWN: Final = frozenset(RuleBasedStateMachine.__init__.__code__.co_names)
-"""Attributes by which Hypothesis runs the machine."""
+"""The attributes that Hypothesis itself uses to run a state machine."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Fact:
-    """A value and where the machine holds it."""
+    """A small value, and the attribute path at which the state machine holds it."""
 
     place: str
     value: Hashable
 
 
 class States:
-    """Tells values that name a state from data, by how many of them there are in a place."""
+    """A filter that separates state from data by the number of distinct values seen at each
+    location.
+    """
 
     def __init__(self) -> None:
         self._values: dict[str, set[Hashable]] = {}
 
     def features(self, machine: object) -> list[Fact]:
-        """What this state shows: each value in its place."""
+        """Return the facts of the machine's current state, except those at locations that hold
+        data.
+        """
         return [fact for fact in facts_of(machine) if self._counts(fact)]
 
     def _counts(self, fact: Fact) -> bool:
@@ -70,7 +78,7 @@ class States:
 
 
 def facts_of(machine: object) -> list[Fact]:
-    """Small values that the machine holds, those nearest to it first."""
+    """Return the small values that the machine holds, in breadth-first order."""
     found: list[Fact] = []
     seen: set[int] = {id(machine)}
     level = [
@@ -100,7 +108,7 @@ def facts_of(machine: object) -> list[Fact]:
 
 
 def _small(value: Any) -> Hashable | None:
-    """A value that says which state this is, or None for one that has parts or is data."""
+    """Return a hashable summary of a simple value, or None for a compound or unsupported value."""
     kind = type(value)
     if kind is int:
         return _near(value)
@@ -116,14 +124,14 @@ def _small(value: Any) -> Hashable | None:
 
 
 def _near(number: int) -> int:
-    """Small numbers as they are, others by their length in bits."""
+    """Return a small integer unchanged, and a bucket based on the bit length for any other."""
     if -_EXACT < number < _EXACT:
         return number
     return _EXACT + number.bit_length() if number > 0 else -_EXACT - number.bit_length()
 
 
 def _parts(value: Any, kind: type) -> list[tuple[str, Any]]:
-    """Attributes or the latest items, with a name for each."""
+    """Return an object's attributes or a container's last items, each with a name."""
     if kind in _MAPPINGS:
         return [(_name(key), value[key]) for key in list(value)[-_ITEMS:]]
     if kind in _SEQUENCES:
@@ -135,21 +143,22 @@ def _parts(value: Any, kind: type) -> list[tuple[str, Any]]:
 
 
 def _attributes(value: Any) -> list[tuple[str, Any]]:
-    """Attributes, from the tables of the object and its classes: no code of the subject runs for
-    it."""
+    """Return an object's attributes from its `__dict__` and slots, without running the subject's
+    code.
+    """
     try:
         found = list(object.__getattribute__(value, "__dict__").items())
     except AttributeError:
         found = []
     for name, member in _slots(type(value)):  # type: ignore[arg-type]  # a class is hashable
-        with contextlib.suppress(AttributeError):  # nothing was put there yet
+        with contextlib.suppress(AttributeError):  # the slot is not set yet
             found.append((name, member.__get__(value)))
     return found
 
 
 @functools.cache
 def _slots(kind: type) -> tuple[tuple[str, Any], ...]:
-    """What a class keeps outside of the objects' own tables; nothing for those of Python itself."""
+    """Return the slot descriptors of a class, except those of built-in classes."""
     return tuple(
         (name, member)
         for one in kind.__mro__

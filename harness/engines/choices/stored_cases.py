@@ -1,4 +1,4 @@
-"""Test cases as a worker has them: those to begin with, those of the corpus, and its own."""
+"""A worker's access to stored test cases: initial inputs, seeds, the corpus and its own finds."""
 
 from __future__ import annotations
 
@@ -16,7 +16,11 @@ from fuzzfarm.harness.workers.corpus_backlog import FIRST_S, Backlog, Item
 
 
 class Shelf:
-    """Reads the store in portions; where there is none, the corpus folder at once."""
+    """A reader and writer of test cases.
+
+    It reads the shared corpus in portions, or the job's corpus folder all at once if there is no
+    shared corpus.
+    """
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
         self._corpus = pathlib.Path(spec.corpus) if spec.corpus else None
@@ -30,7 +34,7 @@ class Shelf:
             self._folders.append(self._corpus)
 
     def begin(self) -> Iterator[bytes]:
-        """Inputs to run once, and seeds."""
+        """Yield the job's initial inputs, and then its seeds."""
         for path in self._inputs:
             yield path.read_bytes()
         for folder in self._folders:
@@ -42,7 +46,10 @@ class Shelf:
                     yield data
 
     def first(self) -> Iterator[Item]:
-        """Stored test cases to begin with, for half a second; the rest comes in portions."""
+        """Yield the first corpus test cases for `FIRST_S` CPU seconds.
+
+        The rest follow in portions.
+        """
         if self._backlog is not None:
             items = self._backlog.first()
             end_s = time.process_time() + FIRST_S
@@ -51,18 +58,18 @@ class Shelf:
             self._backlog.put_back(items)
 
     def portion(self) -> Iterator[Item]:
-        """Stored test cases that are due to be measured now."""
+        """Yield the next portion of corpus test cases, if one is due."""
         if self._backlog is not None and self._backlog.is_due():
             yield from self._backlog.portion()
 
     def judge(self, item: Item, search: Search, *, added: bool) -> None:
-        """Note what came of the test case that `search` has just replayed."""
+        """Record the verdict on the test case that `search` has just replayed."""
         if self._backlog is not None and item.name:
             passed = NEEDED if added else IDLE
             self._backlog.judge(item, SPENT if search.explorer.failed else passed)
 
     def say(self) -> None:
-        """Tell the supervisor what came of stored test cases since the last time."""
+        """Send the supervisor the verdicts recorded since the last call."""
         if self._backlog is not None:
             self._backlog.say()
 

@@ -1,8 +1,8 @@
-"""Lets a worker see what a subject asks of texts without comparing by itself.
+"""Rewrites the subject's string tests as calls of hooks, so that a worker can see their operands.
 
-`"--" in text`, `text.startswith(word)` and `text.partition(":")` compare within the interpreter,
-where no instrumentation of bytecode looks. In the subject's source they become calls, whose answers
-are the same. Without atheris, which sees other comparisons, these become calls as well.
+`"--" in text`, `text.startswith(word)` and `text.partition(":")` compare inside the interpreter,
+where bytecode instrumentation cannot see them. This module turns them into calls with the same
+results. If atheris is not available to trace ordinary comparisons, those become calls too.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fuzzfarm.harness.instrumentation import sys_monitoring
 _CONTAINS: Final = "_fuzz_contains"
 _ASKS: Final = "_fuzz_asks"
 _COMPARES: Final = "_fuzz_compares"
-"""Names of these calls; like built-in functions, they are known in every module."""
+"""The names of the hooks. They are added to `builtins`, so every module can call them."""
 BEGINS: Final = frozenset({"startswith", "removeprefix"})
 ENDS: Final = frozenset({"endswith", "removesuffix"})
 SEEKS: Final = frozenset(
@@ -37,32 +37,34 @@ KINDS: Final = {
     "isupper": "A",
     "isspace": " ",
 }
-"""Methods that ask for a kind of characters, with one of it."""
+"""The methods that test for a class of characters, each with a character of that class."""
 _METHODS: Final = BEGINS | ENDS | SEEKS | KINDS.keys()
 
 
 Compares = Callable[[Any, Any, int, int, bool], Any]
-"""`compares(left, right, index in OPERATORS, place, left is a constant)`, as atheris calls it."""
+"""The comparison hook, with atheris's signature: `(left, right, index in OPERATORS, location, left
+is a constant)`.
+"""
 _SIGNS: Final = (ast.Lt, ast.LtE, ast.Eq, ast.NotEq, ast.Gt, ast.GtE)
 _ORDER: Final = (operator.lt, operator.le, operator.eq, operator.ne, operator.gt, operator.ge)
 _FLAG_BITS: Final = 0 if sys.version_info < (3, 12) else 4 if sys.version_info < (3, 13) else 5
-"""Lowest bits of the argument of COMPARE_OP that do not say which comparison it is."""
+"""The number of low bits in the argument of COMPARE_OP that do not select the operator."""
 OPERATORS: Final = tuple(one for one in _ORDER for _ in range(1 << _FLAG_BITS))
-"""Operators, by the arguments of COMPARE_OP."""
+"""The comparison operators, indexed by the argument of COMPARE_OP."""
 
 
 def contains(item: Any, container: Any) -> bool:
-    """What `item in container` says."""
+    """Return `item in container`. This is the default hook."""
     return item in container
 
 
 def asks(method: Callable[..., Any], _place: int, *given: Any) -> Any:
-    """What a method such as `text.startswith` says."""
+    """Call a method such as `text.startswith` and return its result. This is the default hook."""
     return method(*given)
 
 
 def compares(left: Any, right: Any, which: int, _place: int, _constant: bool) -> Any:
-    """What `left < right` and the like says."""
+    """Return the result of a comparison such as `left < right`. This is the default hook."""
     return OPERATORS[which](left, right)
 
 
@@ -71,16 +73,17 @@ def answer(
     by_asks: Callable[..., Any] = asks,
     by_compares: Compares = compares,
 ) -> None:
-    """Have these functions answer from now on."""
+    """Install these functions as the hooks that rewritten code calls."""
     setattr(builtins, _CONTAINS, by_contains)
     setattr(builtins, _ASKS, by_asks)
     setattr(builtins, _COMPARES, by_compares)
 
 
 def rewritten(source: bytes, path: str, *, wholly: bool | None = None) -> ast.Module:
-    """The module with calls in place of questions; as it is where it nests too deep for that.
+    """Parse a module and replace its string tests with calls of the hooks.
 
-    `wholly`: all comparisons are questions; by default, where there is no atheris.
+    A module that is nested too deeply to rewrite is returned unchanged. With `wholly`, ordinary
+    comparisons are replaced too, which is the default if atheris is not available.
     """
     wholly = not sys_monitoring.has_atheris() if wholly is None else wholly
     try:
@@ -96,7 +99,7 @@ class _Rewriter(ast.NodeTransformer):
         self._wholly = wholly
 
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
-        """`a in b` or `a < b`, but not a chain such as `a < b < c`."""
+        """Rewrite `a in b` or `a < b`, but not a chain such as `a < b < c`."""
         self.generic_visit(node)
         if len(node.ops) > 1:
             return node
@@ -115,7 +118,7 @@ class _Rewriter(ast.NodeTransformer):
         return ast.copy_location(ast.UnaryOp(ast.copy_location(ast.Not(), node), asked), node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """`a.startswith(b)` and the like, whatever `a` is."""
+        """Rewrite a call such as `a.startswith(b)`, whatever the type of `a` is."""
         self.generic_visit(node)
         asked = node.func
         if not isinstance(asked, ast.Attribute) or asked.attr not in _METHODS or node.keywords:
@@ -127,9 +130,11 @@ class _Rewriter(ast.NodeTransformer):
         return ast.copy_location(ast.Call(function, given, []), node)
 
     def _place(self, node: ast.expr) -> ast.Constant:
-        """A number that no comparison has: those of atheris begin at 0."""
+        """Return a location number for a node that cannot collide with those of atheris, which
+        start at 0.
+        """
         where = f"{self._path}:{node.lineno}:{node.col_offset}".encode()
         return ast.copy_location(ast.Constant(zlib.crc32(where) | 1 << 32), node)
 
 
-answer()  # code that was kept asks when it is imported, though nothing was rewritten before
+answer()  # cached code calls the hooks on import, even if this process has rewritten nothing

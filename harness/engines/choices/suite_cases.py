@@ -1,4 +1,4 @@
-"""Test cases of a suite that pytest collected, each run by a turn of its test."""
+"""Replays single test cases of a pytest suite, each by running its test through pytest."""
 
 from __future__ import annotations
 
@@ -17,22 +17,27 @@ from fuzzfarm.targets.support.unpatched import unpatched
 
 
 class OfSuite:
-    """Test cases of a suite, run as those of a `cases.Case`; bytes that name no test of it do
-    nothing."""
+    """A runner of a suite's test cases, with the interface of `cases.Case`.
+
+    It ignores an input that does not name a test of the suite.
+    """
 
     def __init__(self, suite: TestSuite) -> None:
         self._suite = suite
         protect_unicode_tables()  # or a replay on a fake disk would spend seconds building them
 
     def run(self, stored: bytes, _subject: object) -> None:
-        """Run the test case that `stored` describes; what the test raises escapes."""
+        """Run the test case that is serialized in `stored`. The test's exceptions propagate."""
         self._once(stored, lambda case, _state, choices: case.replay(choices))
 
     def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
-        """Run the test case that `stored` describes; say how to run it by Hypothesis alone, and
-        what runs."""
+        """Run the test case in `stored`.
 
-        say = unpatched(say)  # it writes a file while the test case runs
+        Pass the callback the decorators that reproduce it in plain Hypothesis, and its arguments or
+        steps.
+        """
+
+        say = unpatched(say)  # the callback writes a file while the test's patches are active
 
         def narrate(case: Case, state: Any, choices: Sequence[Any]) -> None:
             say(f"{test_of(stored)}")
@@ -61,7 +66,7 @@ class OfSuite:
                 try:
                     with self._suite.patches.applied():
                         run(Case(call.state), call.state, choices or ())
-                except BaseException as error:  # it must not pass through pytest, which reports it
+                except BaseException as error:  # pytest must not catch and report it
                     raised = error
 
         ended = self._suite.turn(test, body, None, lambda _: choices is None and not label)
@@ -99,7 +104,9 @@ class OfSuite:
 
 
 def _run_unwatched(call: Call) -> None:
-    """Run Hypothesis's own engine, whose many test cases may exceed the time limit for one."""
+    """Run Hypothesis's own engine with the watchdog paused, because its many test cases together
+    may exceed the time limit for one.
+    """
     before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGVTALRM})
     try:
         call.run_as_usual()

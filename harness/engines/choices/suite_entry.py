@@ -1,4 +1,4 @@
-"""The record of one test of a suite in a worker: its searches, and why it gets no more turns."""
+"""A worker's record of one test of a suite: its searches, and why it is no longer scheduled."""
 
 from __future__ import annotations
 
@@ -13,42 +13,43 @@ from fuzzfarm.harness.workers.scheduler import Account
 from fuzzfarm.targets.pytest.watcher import Ended
 
 SKIPS: Final = 100
-"""Test cases after which a test that skips, and has never passed one, counts as skipped."""
+"""The number of test cases after which a test that skips, and has never passed, counts as
+skipped."""
 
 
 @dataclasses.dataclass(slots=True)
 class Tested:
-    """What one test did in this process. `note` says what is wrong around its test cases."""
+    """The record of one test in this process. `note` describes a problem outside its test cases."""
 
     name: str
     account: Account = dataclasses.field(default_factory=Account)
     active_s: float = 0.0
-    """Wall seconds of its turns."""
+    """The total wall-clock seconds of the test's time slices."""
     turns: int = 0
     searches: dict[str, Search] = dataclasses.field(default_factory=dict)
     """The search for each call of a `@given` function, by the call's label."""
     inner: InnerCalls | None = None
-    """Set if the test is a plain one that calls `@given` functions."""
+    """The state of the inner calls if this is a plain test that calls `@given` functions."""
     note: str = ""
     meant: bool = False
-    """The suite itself says that it does not run, as a mark does."""
+    """Whether the test is left out on purpose, for example by a skip mark."""
     over: bool = False
-    """Whether it has no more turns."""
+    """Whether the test gets no more time slices."""
     has_died: bool = False
-    """Whether it ended an earlier process, which could not report its test cases."""
+    """Whether the test killed an earlier process, which then could not report its test cases."""
     waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
-    """Stored test cases to run first, by label."""
+    """The stored test cases to run first, by the label of their call."""
     marks: set[str] = dataclasses.field(default_factory=set)
-    """Fingerprints of what failed outside of test cases."""
+    """The fingerprints of the failures that happened outside test cases."""
 
     @property
     def features(self) -> int:
-        """The number of features that its searches have seen."""
+        """The number of features that the test's searches have seen."""
         return sum(search.explorer.pool.features for search in self.searches.values())
 
     @property
     def executions(self) -> int:
-        """The number of its test cases so far."""
+        """The number of test cases run so far."""
         return sum(search.explorer.executions for search in self.searches.values())
 
     @property
@@ -57,7 +58,10 @@ class Tested:
         return bool(self.marks) or any(search.explorer.valid for search in self.searches.values())
 
     def review(self, ended: Ended, *, explored: bool) -> None:
-        """Decide after a turn whether the test gets more. `explored`: the turn ran test cases."""
+        """Decide after a time slice whether the test gets another.
+
+        `explored` is whether the slice ran any test cases.
+        """
         if self.inner is not None and self.inner.is_all_expected:
             self._leave_out("expected to fail: the test catches the failure of its @given function")
         elif explored or (self.inner is not None and self.searches):

@@ -1,7 +1,7 @@
-"""The choices engine on a suite: all Hypothesis tests that pytest collects, in turns.
+"""The worker that fuzzes a pytest suite, giving time slices to all of its Hypothesis tests.
 
-Turns are given as a run gives time to jobs: by fairness, with a bonus for discovery. The first ones
-are short, so that each of hundreds of tests has one soon.
+Tests are scheduled as a run schedules jobs: fairly, with a bonus for new coverage. The first slices
+are short, so that each of hundreds of tests runs soon.
 """
 
 from __future__ import annotations
@@ -45,16 +45,19 @@ from fuzzfarm.targets.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
 FIRST_S: Final = 0.05
-"""Wall seconds of a test's first turn; each one lasts twice as long as the one before."""
+"""The wall-clock seconds of a test's first time slice.
+
+Each slice is twice as long as the previous one, up to `LONGEST_S`.
+"""
 LONGEST_S: Final = 2.0
 MOST_DOUBLINGS: Final = 10
 GOLDEN: Final = 0.618
 DEATHS: Final = 5
-"""A test that ended so many processes has no more turns."""
+"""The number of processes that a test may kill before it is no longer scheduled."""
 
 
 class SuiteEngine:
-    """A worker's state around the searches of all tests."""
+    """The state of a worker that runs the searches of all tests in a suite."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if loaded.suite is None:
@@ -85,7 +88,7 @@ class SuiteEngine:
                 self._by_name[name].note = f"has no more turns: it ended {count} processes"
                 self._by_name[name].over = True
         first = _share(spec.job, len(self._tests))
-        if deaths:  # the tests behind the last one that ended a process come first
+        if deaths:  # continue after the test that last killed a process
             first = 1 + self._suite.tests.index(next(reversed(deaths)))
         self._tests = self._tests[first:] + self._tests[:first]
         self._reported_s = 0.0
@@ -109,7 +112,7 @@ class SuiteEngine:
 
     @unpatched  # a timer calls it in the middle of a test case
     def report(self) -> None:
-        """Say where this process stands."""
+        """Send the statistics of this process to the supervisor."""
         rarities = [it.explorer.rarity for test in self._tests for it in test.searches.values()]
         progress = Progress(
             executions=self._around.executions,
@@ -123,9 +126,10 @@ class SuiteEngine:
         self._channel.say(progress)
 
     def fuzz(self) -> None:
-        """Give turns until SIGTERM, until `executions` are done, or no test can have one.
+        """Fuzz until SIGTERM arrives, `Spec.executions` executions are done, or no test is left to
+        run.
 
-        Does not return.
+        This never returns.
         """
         signal.signal(signal.SIGTERM, self._stop)
         self._watch.start()
@@ -160,7 +164,10 @@ class SuiteEngine:
 
     @unpatched
     def _stop(self, _number: int, _frame: object) -> None:
-        """Let the turn end, so that fixtures are torn down; the second time at once."""
+        """Stop after the current time slice, so that fixtures are torn down.
+
+        On a second signal, exit immediately.
+        """
         if self._around.stopping:
             os._exit(0)
         self._around.stopping = True
@@ -169,7 +176,10 @@ class SuiteEngine:
         return 0 <= self._spec.executions <= self._around.executions
 
     def _next(self, now: Tested | None) -> Tested | None:
-        """Test whose turn is next, behind that of `now`; None: none is left."""
+        """Return the test to run after `now`.
+
+        If no other test is left, return `now`, which may be None.
+        """
         waiting = [
             index
             for index, test in enumerate(self._tests)
@@ -189,14 +199,14 @@ class SuiteEngine:
             explored = True
             try:
                 self._explore(test, label, case, limit_s)
-            except BaseException:  # our own bug: pytest would make it one of the test
+            except BaseException:  # our own bug, which pytest would report as a test failure
                 self._channel.say(Broke(traceback.format_exc()))
                 os._exit(lifecycle.BROKE)
 
         def body(call: Call) -> None:
             explore(call.label, SuiteCase(call.state, self._suite.patches))
 
-        if self._around.memory is not None:  # its fixtures may end the process
+        if self._around.memory is not None:  # the test's fixtures may kill the process
             Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
         following = after.name if after else None
         if test.inner is None:
@@ -213,14 +223,17 @@ class SuiteEngine:
         self._report_coverage(SEARCH)
 
     def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
-        """What happened outside of test cases; a test that runs none has no more turns."""
+        """Record any failure outside the test cases of a time slice, and decide whether the test
+        continues.
+        """
         self._keep(test, ended)
         test.review(ended, explored=explored)
 
     def _keep(self, test: Tested, ended: Ended) -> Tested:
-        """A failure around test cases, with the last one of them: it may be what led there.
+        """Record a failure that happened outside test cases, and return the test that it belongs
+        to.
 
-        Returns the test that it counts for.
+        The test's last test case is stored as the input, because it may have caused the failure.
         """
         if ended.error is None or self._keeper.is_blocked(ended.error):
             return test
@@ -233,7 +246,10 @@ class SuiteEngine:
         return test
 
     def _explore(self, test: Tested, label: str, case: SuiteCase, limit_s: float) -> None:
-        """Run the test cases of one call. All calls of a test share the `limit_s` of its turn."""
+        """Run the test cases of one `@given` call.
+
+        All calls of a test share the slice's `limit_s`.
+        """
         if label not in test.searches:
             name = stored(test.name, b"", label)
             save = _saving(case.state)
@@ -243,9 +259,10 @@ class SuiteEngine:
         search = self._current = test.searches[label]
         search.explorer.case = case
         until_s = self._now_s() + limit_s / len(test.searches)
-        half_s = (self._now_s() + until_s) / 2  # for its corpus, which may be large
+        # The deadline for replaying its corpus, which may be large.
+        half_s = (self._now_s() + until_s) / 2
         if self._around.steady:
-            half_s = float("inf")  # all of it belongs to what is run
+            half_s = float("inf")  # a deterministic run replays the whole corpus
 
         def goes_on(end_s: float) -> bool:
             return self._now_s() < end_s and not self._around.stopping and case.held is None
@@ -258,7 +275,7 @@ class SuiteEngine:
             choices = choices_of(item.data)
             if choices is not None:
                 self._shelf.judge(item, search, added=search.replay(choices))
-        # A call that was set up tries something, however short the time is.
+        # Once a call is set up, run at least one test case, however short the time is.
         while search.explorer.executions == before or goes_on(until_s):
             kept = search.step()
             if kept is not None:
@@ -266,7 +283,7 @@ class SuiteEngine:
             search.shrink(test.account.ran_s, self._now_s)
 
     def _sort(self, item: Item) -> None:
-        """Keep a stored test case for the next turns of its test."""
+        """Queue a stored test case for the next time slices of its test."""
         test = self._by_name.get(test_of(item.data) or "")
         if test is not None:
             test.waiting.setdefault(label_of(item.data), []).append(item)
@@ -281,13 +298,16 @@ class SuiteEngine:
 
 
 def _share(job: str, count: int) -> int:
-    """Where of `count` tests a worker begins, so that the workers of a job are far apart."""
+    """Return the index of the test at which a worker starts, so that a job's workers are far
+    apart."""
     lane = int(job.rpartition("#")[2]) if job.rpartition("#")[2].isdecimal() else 1
     return int(count * ((lane - 1) * GOLDEN % 1))
 
 
 def _saving(state: Any) -> Callable[[bytes], None]:
-    """Puts a failing test case where `pytest` finds it again: into the test's own database."""
+    """Return a function that saves a failing test case to the test's own Hypothesis database, where
+    plain `pytest` finds it.
+    """
     key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
     key = function_digest(state.test) if key is None else key
     database = state.settings.database
@@ -300,7 +320,10 @@ def _saving(state: Any) -> Callable[[bytes], None]:
 
 
 def _deaths(folder: pathlib.Path) -> dict[str, int]:
-    """How many processes each test ended, as far as this worker's forks know, the last one last."""
+    """Update and return the number of this worker's forks that each test has killed.
+
+    The test that killed the latest fork is last.
+    """
     path = folder / "deaths.json"
     found: dict[str, int] = {}
     if path.is_file():

@@ -1,7 +1,7 @@
-"""A test case as a tree: the values that were drawn, within the spans that they were drawn in.
+"""A test case as a tree: the drawn values, nested in the spans of the strategies that drew them.
 
-Replayed as a tree, a change in one span does not shift what the next one reads; a flat list of
-values would be misaligned from the first change on.
+When a tree is replayed, a change in one span does not shift the choices of the next span. A flat
+list of values would be misaligned from the first change on.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ Value = int | float | bool | str | bytes
 
 
 class Open:
-    """The begin of a span; its label says which strategy drew it."""
+    """The token that starts a span. Its label identifies the strategy that drew the span."""
 
     __slots__ = ("label",)
 
@@ -24,43 +24,52 @@ class Open:
 
 
 class Close:
-    """The end of a span."""
+    """The token that ends a span."""
 
 
 CLOSE: Final = Close()
 Token = Value | Open | Close | None
-"""None stands for a value that is to be drawn anew."""
+"""An element of a flattened tree. None stands for a value that is to be redrawn."""
 
 _CHOICE, _DISCARDED, _KEPT = 3, 1, 2
 _LABELS = 4
-"""Lowest number in a trail that begins a span, with the label of that index."""
+"""The lowest number in Hypothesis's span trail that starts a span.
+
+The excess over it is the label's index.
+"""
 _opens: dict[int, Open] = {}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Span:
-    """Tokens `begin` to `end` (not included), both brackets with them."""
+    """The tokens from `begin` up to but excluding `end`, including the span's `Open` and
+    `Close`."""
 
     label: int
     begin: int
     end: int
     parent: int
-    """Where the span around it begins; -1: none."""
+    """The token position at which the enclosing span begins, or -1 if there is none."""
 
 
 @dataclasses.dataclass(slots=True)
 class Tree:
-    """Tokens of one test case; `nodes` has the choice of each value at the same place."""
+    """The tokens of one test case.
+
+    `nodes` has the Hypothesis choice of each value at the same index.
+    """
 
     tokens: list[Token]
     nodes: list[ChoiceNode | None]
     spans: list[Span]
     values: list[int]
-    """Where values are."""
+    """The positions of the values in `tokens`."""
 
 
 def tree_of(data: ConjectureData) -> Tree:
-    """What an executed test drew. Left out are forced choices, and what a filter threw away."""
+    """Return the tree of an executed test case, without forced choices and draws that a filter
+    discarded.
+    """
     record: Any = data._ConjectureData__span_record  # type: ignore[attr-defined]  # no public way
     tokens: list[Token] = []
     nodes: list[ChoiceNode | None] = []
@@ -97,7 +106,7 @@ def _open(label: int) -> Open:
 
 
 def _spans(tokens: list[Token]) -> list[Span]:
-    """All spans but the outermost, which is the whole test."""
+    """Return all spans except the outermost, which covers the whole test case."""
     begun: list[int] = []
     found: list[Span] = []
     for place, token in enumerate(tokens):

@@ -1,4 +1,4 @@
-"""Values changed one by one: numbers, texts and bytes, with the words that the code knows."""
+"""Mutates single values (numbers, strings and bytes), using words from the code under test."""
 
 from __future__ import annotations
 
@@ -12,29 +12,31 @@ from fuzzfarm.harness.engines.choices.internals import ChoiceNode
 from fuzzfarm.harness.engines.choices.trees import Value
 
 _WIDTHS: Final = (1, 2, 4, 8)
-"""Bytes of numbers in binary formats."""
+"""The sizes in bytes of integers in binary formats."""
 _ORDERS: Final[tuple[Literal["big", "little"], ...]] = ("big", "little")
 _SMALL: Final = 0.3
-"""How often a new byte is a small number, as kinds and lengths are."""
+"""The probability that a new byte is a small number, as type tags and lengths usually are."""
 _NUMBERS: Final = ("0", "1", "2", "10", "99", "100", "255", "256", "1000", "65536")
-"""Texts that are numbers, beside the words of the code."""
+"""Numeric strings to insert in addition to the words from the code."""
 _NUMBER: Final = 0.25
-"""How often one of them is taken."""
+"""The probability of inserting one of `_NUMBERS` instead of a word."""
 _DIGITS: Final = "0123456789"
 _LETTER: Final = 0.3
-"""How often a new item of a text is a letter of the code's words, or a digit."""
+"""The probability that a new character or byte is a digit or comes from the words of the code."""
 _ANEW: Final = 0.25
-"""How often a value is drawn again; a text a third of that."""
+"""The probability that a value is redrawn. For strings and bytes it is a third of this."""
 _KNOWN: Final = 0.25
-"""How often it becomes, or a text takes in, what it was compared with or a word of the code."""
+"""The probability that a comparison operand or a word from the code replaces a value or is inserted
+into it.
+"""
 _LONGEST: Final = 7000
-"""Items that a text becomes longer by at most: Hypothesis gives up test cases beyond 8 KiB."""
+"""The most items by which a string may grow, because Hypothesis discards test cases over 8 KiB."""
 _COMMON: Final = 256
-"""Characters of an alphabet that are likelier than the others."""
+"""The number of characters at the start of an alphabet that are drawn more often than the rest."""
 
 
 class Values:
-    """`words` are strings and numbers that the code under test knows."""
+    """A mutator of single values. `words` are strings and numbers from the code under test."""
 
     def __init__(self, rng: random.Random, words: Sequence[Value]) -> None:
         self._rng = rng
@@ -46,7 +48,7 @@ class Values:
         self._bytes = sorted({*_DIGITS.encode(), *b"".join(known.get(bytes, ()))})
 
     def changed(self, node: ChoiceNode, value: Value, operands: Sequence[Operands]) -> Value | None:
-        """Another value for this choice; None: to be drawn anew."""
+        """Return a mutated value for this choice, or None if it should be redrawn."""
         rng = self._rng
         if isinstance(value, bool):
             return not value
@@ -75,7 +77,7 @@ class Values:
                 return bytes(_sequence([*value], self._byte, rng))
 
     def with_words(self, text: Any) -> Any:
-        """A text with words of the code, and numbers, in one place of it."""
+        """Return the text with a few words from the code, or numbers, inserted at one position."""
         rng = self._rng
         numbers: Any = _NUMBERS if isinstance(text, str) else [one.encode() for one in _NUMBERS]
         words: Any = self._words.get(type(text)) or numbers
@@ -85,7 +87,7 @@ class Values:
         return text[:place] + text[:0].join(some) + text[place:]
 
     def _known(self, operands: Sequence[Operands], kind: type) -> list[Value]:
-        """Operands of an execution and words of the code, of one type."""
+        """Return the comparison operands and a sample of the code's words that have this type."""
         found: list[Any] = [word for pair in operands for word in pair if type(word) is kind]
         words = self._words.get(kind, [])
         return found + self._rng.sample(words, min(len(words), 8))
@@ -105,9 +107,10 @@ class Values:
 
 
 def replaced(value: Value, old: Value, new: Value, rng: random.Random) -> list[Value]:
-    """What `value` is with `new` in place of `old`, if that is the value or a part of it.
+    """Return the variants of `value` in which `new` replaces `old`, as the whole value or as a
+    part.
 
-    Texts are compared encoded, too, and numbers as digits or bytes.
+    Strings also match in UTF-8, and integers match as digits or as bytes.
     """
     if type(old) is int and type(new) is int and isinstance(value, str | bytes):
         return [*_rewritten(value, old, new)]
@@ -123,16 +126,16 @@ def replaced(value: Value, old: Value, new: Value, rng: random.Random) -> list[V
         return []
     part: Any = old
     whole: Any = value
-    if not part:  # nothing at all is compared where a text ends too early, or has a gap
+    if not part:  # an empty operand means that the text ended too early or has a gap
         place = gap(len(whole), rng)
         return [whole[:place] + new + whole[place:]]
     return [whole.replace(part, new, 1)] if part in whole else []
 
 
 def moved(value: Any, by: int) -> Any:
-    """A number that is so much greater, or a text that is so much longer, by more of the same.
+    """Add `by` to an integer, or change a string's length by `by`, repeating or truncating it.
 
-    None for a text that would be too long to be drawn.
+    Return None if the string would be too long to be drawn.
     """
     if type(value) is int:
         return value + by
@@ -145,7 +148,9 @@ def moved(value: Any, by: int) -> Any:
 
 
 def _rewritten(whole: str | bytes, old: int, new: int) -> Iterator[str | bytes]:
-    """`whole` with one number in place of another: as digits, or as bytes of either order."""
+    """Yield `whole` with one integer replaced by another, as digits or as bytes in either byte
+    order.
+    """
     if isinstance(whole, str):
         if str(old) in whole:
             yield whole.replace(str(old), str(new), 1)
@@ -187,12 +192,12 @@ def _float(value: float, rng: random.Random) -> float:
 
 
 def gap(length: int, rng: random.Random) -> int:
-    """Where something goes in: at the begin, at the end or anywhere."""
+    """Return a random insertion position, favouring the start and the end."""
     return rng.choice((0, length, length, rng.randrange(length + 1)))
 
 
 def _sequence(items: list[Any], some: Callable[[], Any], rng: random.Random) -> list[Any]:
-    """Items with one more, less or another, or with a part twice."""
+    """Insert, delete or replace one item, or duplicate a slice, and return the list."""
     way = rng.randrange(4)
     if way == 0 or not items:
         items.insert(gap(len(items), rng), some())

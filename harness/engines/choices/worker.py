@@ -1,7 +1,7 @@
-"""The choices engine: explores one `Property` or `Machine` check until told to stop, or a `Fuzz`
-check that offers a strategy.
+"""The worker of the choices engine, which fuzzes one check until it is stopped.
 
-It says where it stands in libFuzzer's own words, so that a run reads one kind of line.
+The check is a `Property`, a `Machine`, or a `Fuzz` check that has a strategy. The worker reports
+coverage with the same messages as the atheris engine, so a run handles both alike.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, remarks
 
 REPORT_S: Final = 0.5
-"""Wall seconds between two progress messages."""
+"""The wall-clock seconds between two progress messages."""
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
 class Engine:
-    """A worker's state around a `Search`."""
+    """The state of a worker that runs one `Search`."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         self._spec = spec
@@ -84,7 +84,7 @@ class Engine:
             self.report()
 
     def report(self) -> None:
-        """Say where this process stands."""
+        """Send the statistics of this process to the supervisor."""
         explorer = self._search.explorer
         is_blind = explorer.executions > 1 and not explorer.pool.has_seen_a_branch()
         is_rejected = explorer.executions >= MANY and not explorer.valid
@@ -105,7 +105,10 @@ class Engine:
         self._channel.say(progress)
 
     def fuzz(self) -> None:
-        """Explore until SIGTERM, or until `executions` are done; does not return."""
+        """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.
+
+        This never returns.
+        """
         spec, search, shelf = self._spec, self._search, self._shelf
         self._watch.start()
         signal.signal(signal.SIGTERM, self._leave)
@@ -128,7 +131,9 @@ class Engine:
         os._exit(0)
 
     def _leave(self, _number: int, _frame: object) -> None:
-        """End at once; what was measured need not be measured again."""
+        """Send the pending verdicts, so that no input has to be measured again, and exit
+        immediately.
+        """
         if not self._channel.busy:
             self._shelf.say()
         os._exit(0)
@@ -139,7 +144,10 @@ class Engine:
             self._shelf.judge(item, self._search, added=added)
 
     def _replay(self, data: bytes) -> bool | None:
-        """Whether a stored test case is worth mutating; None when it is none."""
+        """Run a stored input, and return whether it was added to the pool.
+
+        Return None if it is not a valid test case.
+        """
         drawn = self._drawn
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
         return None if choices is None else self._search.replay(choices)

@@ -1,4 +1,4 @@
-"""The record of the scenarios engine."""
+"""The `Engine` record of the scenarios engine."""
 
 from __future__ import annotations
 

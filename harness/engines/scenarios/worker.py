@@ -1,4 +1,4 @@
-"""The engine of suites: runs each scenario of a `Suite` check once, and says what came of it."""
+"""The worker that runs each scenario of a `Suite` check once and reports its result."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit.references import load
 
 
 class Engine:
-    """A worker's state: the scenarios that are left."""
+    """The state of a worker that runs a list of scenarios."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if not isinstance(loaded.check, Suite):
@@ -30,8 +30,8 @@ class Engine:
         self._executions = Executions(spec, channel, loaded)
 
     def fuzz(self) -> None:
-        """Run all scenarios; does not return."""
-        # Before the worker reports that it is ready, or the first progress line would lack it.
+        """Run all scenarios and exit the process."""
+        # Do this before reporting readiness, so that the first progress line names the scenario.
         self._announce(0)
         self._executions.begin()
         for index, name in enumerate(self._scenarios):
@@ -47,7 +47,7 @@ class Engine:
             self._executions.report()
 
     def _run(self, name: str) -> None:
-        """Run one scenario, and say how it went."""
+        """Run one scenario and report its result."""
         began_s = time.monotonic()
         idle = False
         try:

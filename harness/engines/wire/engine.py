@@ -1,4 +1,4 @@
-"""The record of the wire engine."""
+"""The `Engine` record of the wire engine."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The engine of `Wire` checks: plays seeds, and then dialogs that boofuzz makes, one by one.
+"""The worker for `Wire` checks, which sends the seeds and then boofuzz's message sequences.
 
-boofuzz is in a process of its own (`fuzzfarm.targets.toolkit.wire`), so its dialogs are made while
-the server is busy with those before.
+boofuzz runs in its own process (`fuzzfarm.targets.toolkit.wire`), so it generates the next
+sequences while the server handles the earlier ones.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from fuzzfarm.targets.toolkit.wire.source import Source
 
 
 class Engine:
-    """A worker's state: where its dialogs come from."""
+    """The state of a worker that sends message sequences to a server."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if not isinstance(loaded.check, Wire):
@@ -35,9 +35,12 @@ class Engine:
         self._executions = Executions(spec, channel, loaded)
 
     def fuzz(self) -> None:
-        """Play until SIGTERM, or until `executions` are done; does not return."""
+        """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.
+
+        This never returns.
+        """
         deadly = frozenset(self._spec.deadly)
-        # What cannot be shown as text takes up to six letters a byte.
+        # An unprintable byte takes up to six characters in the stored form.
         source = Source(self._graph, self._spec.seed, self._most_bytes // 2, self._spec.farm)
         self._executions.begin()
         for data in itertools.chain(self._seeds(), source):
@@ -51,7 +54,9 @@ class Engine:
         self._executions.end()
 
     def _seeds(self) -> Iterator[bytes]:
-        """The dialogs among the seeds, and those to begin with."""
+        """Yield the job's initial inputs and seeds, except those that are not valid message
+        sequences.
+        """
         folders = [path for folder in self._spec.seeds for path in pathlib.Path(folder).glob("*")]
         for path in (*map(pathlib.Path, self._spec.inputs), *sorted(folders)):
             data = path.read_bytes()
