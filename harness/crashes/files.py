@@ -97,7 +97,7 @@ class InMemory:
 
 def _checked_facts(data: bytes | None) -> bytes:
     if data is None:
-        raise ValueError(f"larger than {MAX_JSON_BYTES >> 20} MiB")
+        raise ValueError(f"the file is larger than {MAX_JSON_BYTES >> 20} MiB")
     return data
 
 
@@ -108,5 +108,5 @@ def _size_bytes(path: pathlib.Path) -> int:
     """
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):
-        raise ValueError(f"{path.name} is no plain file")
+        raise ValueError(f"{path.name} is not a regular file")
     return status.st_size

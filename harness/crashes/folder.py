@@ -117,14 +117,14 @@ def _read(files: Files) -> Crash | Problem:
     try:
         crash = _decoded(json.loads(files.facts()), files)
         if crash.id != folder.name:
-            raise ValueError(f"it describes {crash.id}")
+            raise ValueError(f"the file describes {crash.id}, which is not the folder's name")
         return without_secrets(named(crash) if crash.fingerprint_version < VERSION else crash)
     except OSError as error:
         return Problem(folder.name, path, error.strerror or str(error))
     except RecursionError:
-        return Problem(folder.name, path, "nested too deeply")
+        return Problem(folder.name, path, "the JSON is nested too deeply")
     except KeyError as error:
-        return Problem(folder.name, path, f"it lacks {error}")
+        return Problem(folder.name, path, f"the field {error} is missing")
     except (ValueError, TypeError, AttributeError, OverflowError) as error:
         return Problem(folder.name, path, f"{type(error).__name__}: {error}")
 
@@ -180,10 +180,12 @@ def _encoded(crash: Crash) -> bytes:
 
 def _decoded(record: dict[str, Any], files: Files) -> Crash:
     if record["format"] != FORMAT:
-        raise ValueError(f"format {record['format']!r} is not {FORMAT}, the one of this version")
+        raise ValueError(
+            f"the file has format {record['format']!r}, but format {FORMAT} is required"
+        )
     version = int(record["fingerprint_version"])
     if version > VERSION:
-        raise ValueError(f"a newer farm wrote it: its fingerprint version {version} is not known")
+        raise ValueError(f"a newer fuzzfarm wrote the file, with fingerprint version {version}")
     example = _example(record["example"], files)
     if version < 6:
         example = dataclasses.replace(
@@ -210,9 +212,9 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         example=example,
     )
     if not crash.runs:
-        raise ValueError("no run has seen it")
+        raise ValueError("the field `runs` is empty")
     if {crash.id, *crash.aliases}.isdisjoint(own_ids(crash)):
-        raise ValueError("its id is not that of its target, package and fingerprint")
+        raise ValueError("the crash ID does not match the target, package and fingerprint")
     return crash
 
 
@@ -234,7 +236,7 @@ def _example(record: dict[str, Any], files: Files) -> Example:
 
 def _texts(record: Any) -> tuple[str, ...]:
     if not isinstance(record, list | tuple):
-        raise TypeError(f"a list of texts was expected, not {type(record).__name__}")
+        raise TypeError(f"expected a list of strings, not {type(record).__name__}")
     return tuple(map(str, record))
 
 
@@ -245,7 +247,7 @@ def _number(record: Any) -> int:
     """
     number = int(record)
     if not 0 <= number < 1 << 63:
-        raise ValueError("a number in it is negative or huge")
+        raise ValueError("a count or size is negative or too large")
     return number
 
 
@@ -256,7 +258,7 @@ def _moment(record: Any) -> float:
     """
     time_s = float(record)
     if not math.isfinite(time_s):
-        raise ValueError("a time in it is no number")
+        raise ValueError("a timestamp is not a finite number")
     return time_s
 
 
@@ -300,4 +302,4 @@ def _input(files: Files, sha256: str, size_bytes: int) -> bytes:
         data = files.of_size(name, size_bytes)
         if data is not None and hashlib.sha256(data).hexdigest() == sha256:
             return data
-    raise ValueError(f"the file `input` beside it is missing or not the one of sha256 {sha256}")
+    raise ValueError(f"the crash's `input` file is missing or does not have the SHA-256 {sha256}")

@@ -137,7 +137,7 @@ def read(folder: pathlib.Path) -> Rulings:
     try:
         record: dict[str, Any] = json.loads(_without_last_commas(text_of(path.read_bytes())))
         if record["format"] != FORMAT:
-            raise ValueError(f"format {record['format']!r} is not {FORMAT}")
+            raise ValueError(f"the format is {record['format']!r}, but must be {FORMAT}")
         return Rulings(
             accepted=tuple(Accepted(**_checked(item)) for item in record["accepted"]),
             merged=tuple(Merged(**_checked(item)) for item in record["merged"]),
@@ -149,8 +149,8 @@ def read(folder: pathlib.Path) -> Rulings:
         raise FarmError(f"{path} cannot be read: {error.strerror}") from error
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         raise FarmError(
-            f"{path} cannot be understood: {type(error).__name__}: {error}; correct it by hand, or "
-            "take back its last change"
+            f"{path} is invalid: {type(error).__name__}: {error}; correct it by hand, or "
+            "revert its last change"
         ) from error
 
 
@@ -159,7 +159,7 @@ def _checked(item: dict[str, str]) -> dict[str, str]:
     ids = {key: item[key].strip().lower() for key in ("crash", "into") if key in item}
     for name in ids.values():
         if not re.fullmatch("crash-[0-9a-f]{12}", name):
-            raise ValueError(f"{name!r} is no whole id, which has crash- and 12 digits")
+            raise ValueError(f"{name!r} is not a full crash ID (crash- and 12 hex digits)")
     return item | ids
 
 

@@ -79,7 +79,7 @@ def record(
     latest = decided.ruled(of(sighting))
     with store_lock.if_free(home) as blocker:
         if blocker:
-            tell(f"{blocker} has the lock of {home.crashes}; crashes are stored without it")
+            tell(f"{blocker} holds the lock on {home.crashes}; storing crashes without the lock")
             before = pending.known(home, (latest.id, *latest.aliases))
             return pending.add(home, _counted(latest, before), before), before is None
         _catch_up(home)
@@ -115,7 +115,10 @@ def add(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
 
 def advice(home: Home) -> str:
     """Return advice for a crash that has occurred again while its folder is damaged."""
-    return f"it stays as it is; once it is mended or removed: triage import {home.set_aside}"
+    return (
+        "the new occurrence was stored separately; repair or remove the damaged folder, "
+        f"then run: triage import {home.set_aside}"
+    )
 
 
 def require_known(home: Home) -> None:
@@ -128,8 +131,8 @@ def require_known(home: Home) -> None:
 def _require_known(home: Home, crash: str) -> None:
     if is_newer(home.crash(crash)):
         raise FarmError(
-            f"home {home.root} has crashes in the format of a newer farm, such as {crash}: "
-            "upgrade fuzzfarm, or choose another home with --home DIR"
+            f"the state directory {home.root} has crashes from a newer fuzzfarm, such as {crash}: "
+            "upgrade fuzzfarm, or choose another state directory with --home DIR"
         )
 
 
@@ -252,14 +255,14 @@ def load(home: Home, prefix: str) -> Crash:
         return min(named.values(), key=lambda crash: (crash.first_s, crash.id))
     ids = sorted(named)
     shown = ", ".join(ids[:8]) + (f" and {len(ids) - 8} more" if len(ids) > 8 else "")
-    raise FarmError(f"{prefix!r} could be any of {shown}; write more digits")
+    raise FarmError(f"{prefix!r} matches several crashes: {shown}; give more digits of the ID")
 
 
 def _nearest(digits: str, known: list[str]) -> str:
     if not known:
-        return "nothing is stored there; `fuzz run` finds crashes, --home DIR looks elsewhere"
+        return "no crashes are stored there; find some with `fuzz run`, or pass --home DIR"
     close = difflib.get_close_matches(f"crash-{digits}", known, n=3, cutoff=0.0)
-    return f"nearest are {', '.join(close)}; `triage list` shows all"
+    return f"the closest IDs are {', '.join(close)}; `triage list` shows all crashes"
 
 
 def _ids(home: Home) -> list[str]:

@@ -34,4 +34,6 @@ def _must_take_two(run: Callable[..., object], where: str) -> None:
     try:
         signature.bind(b"", None)
     except TypeError as error:
-        raise FarmError(f"{where} takes {signature}, and is given (data, subject)") from error
+        raise FarmError(
+            f"{where} takes {signature}, but a check must take (data, subject)"
+        ) from error

@@ -162,7 +162,7 @@ class Engine:
 
     None means that it never can.
     """
-    not_exportable: str = "an input of another program"
+    not_exportable: str = "an input for an external program"
     """A description of this engine's inputs if they cannot be exported as a stand-alone Python
     test, and otherwise empty.
     """

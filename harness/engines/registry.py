@@ -29,7 +29,7 @@ def engine_named(name: str) -> Engine:
         raise FarmError(f"there is no engine {name!r}: use one of {', '.join(ENGINES)}")
     engine = load(ENGINES.get(name, name), f"engine {name}")
     if not isinstance(engine, Engine):
-        raise FarmError(f"engine {name} is a {type(engine).__name__}: make it an Engine")
+        raise FarmError(f"engine {name} must be an Engine, but is a {type(engine).__name__}")
     return engine
 
 
@@ -44,11 +44,12 @@ def require_usable(name: str, selected: Selected) -> None:
     if asked is usual:
         return
     if usual.inputs.is_choices:
-        reason = "it has no bytes"
+        reason = "the check takes Hypothesis test cases, not bytes"
     else:
-        reason = asked.rejects(selected) if asked.rejects else "it is another kind of check"
+        unsupported = "the engine does not support this kind of check"
+        reason = asked.rejects(selected) if asked.rejects else unsupported
     if reason:
         raise FarmError(
-            f"--engine {name} cannot drive {selected.name}: {reason}; "
-            f"leave --engine out for {usual.name}"
+            f"--engine {name} cannot fuzz {selected.name}: {reason}; "
+            f"omit --engine to use the {usual.name} engine"
         )

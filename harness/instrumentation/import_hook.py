@@ -21,7 +21,7 @@ from fuzzfarm.harness.instrumentation.variants import Source
 from fuzzfarm.targets.support.unpatched import unpatched
 
 COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
-FOREIGN: Final = "such code is loaded without its source or by another import hook"
+FOREIGN: Final = "code that is loaded without source or by another import hook gives no coverage"
 Rewrite = Callable[[bytes, str], ast.Module]
 """A function that takes a module's source and path, and returns the syntax tree to compile
 instead."""

@@ -34,7 +34,7 @@ def _fix(name: str) -> str | None:
         if below is None:
             match = _close_match(part, parent, folders)
             if match is None:
-                return "correct `instrument`, which takes the names that `import` takes"
+                return "list modules in `instrument` by the names that you would import"
             return f"did you mean {match} in `instrument`?"
         parent, folders = current, below
     return None

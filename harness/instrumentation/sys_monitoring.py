@@ -70,7 +70,7 @@ def _monitoring() -> tuple[Any, int, tuple[int, ...]]:
     monitoring: Any = getattr(sys, "monitoring", None)
     if monitoring is None:
         raise MissingError(
-            "coverage needs atheris, or Python 3.12 in its place: pip install atheris"
+            "coverage needs either atheris or Python 3.12 or later: pip install atheris"
         )
     events = monitoring.events
     names = [monitoring.get_tool(number) for number in _FREE]

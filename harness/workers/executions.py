@@ -112,7 +112,7 @@ class Executions:
         """Report a failure, and return what `run` returns for it."""
         try:
             if self._keeper.is_blocked(error):
-                return "it ended at an attempt that the sandbox blocked", ""
+                return "stopped because the sandbox blocked an operation", ""
             self._keeper.keep(error, data)
             return None, self._keeper.mark_of(error)
         except BaseException:  # our own bug must not look like a bug of the subject

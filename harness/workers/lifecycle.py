@@ -82,7 +82,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         startup.loaded()
         engine.fuzz()
     except FarmError as error:
-        hint = f": correct {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
+        hint = f"; fix {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
         channel.say(Refused(f"{error}{hint}", error.exit_code))
     except Exception:  # our own bug must not look like a crash of the subject
         channel.say(Broke(traceback.format_exc()))
@@ -149,7 +149,9 @@ def hooks() -> Hooks:
         return CALLS
     if patcher.IS_KNOWN and coverage.shows_counters():
         return COUNTS
-    remarks.remark("subject left to plain atheris, which is slower: it or Python is too new")
+    remarks.remark(
+        "subject uses atheris's slower instrumentation (atheris or Python is too new for ours)"
+    )
     return CALLS
 
 

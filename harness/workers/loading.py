@@ -140,7 +140,7 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
         ) from error
     except Exception as error:  # the user needs one line, not a traceback
         raise FarmError(
-            f"{where} cannot be made: {type(error).__name__}: {error}; see {subject.adapter}"
+            f"{where} could not be created: {type(error).__name__}: {error}; see {subject.adapter}"
         ) from error
     uncaught_errors.listen()
     return adapter

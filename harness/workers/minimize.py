@@ -136,7 +136,7 @@ class Warden:
                 os._exit(BROKE)
             index = self._shared[BUSY] - 1
             if index < 0:
-                raise RuntimeError(f"a tester ended with {code} between two candidates")
+                raise RuntimeError(f"a tester exited with code {code} between two candidates")
             batch = self._current()
             verdict = self._after_death(batch, index, code, hung)
             start = index + 1

@@ -94,14 +94,14 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     if error is None:
         for reason, count in remarks.untested_counts().items():
             if count > undecided.get(reason, 0):  # a stored crash must not count as fixed
-                text = f"the input gave no verdict, because {reason}"
+                text = f"the input neither passed nor failed, because {reason}"
                 channel.say(Refused(text, MissingError.exit_code))
                 return
     else:
         let_go(error)
         if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
             channel.say(
-                Refused(f"the input did not run to its end: {blocked}", MissingError.exit_code)
+                Refused(f"the input did not run to completion: {blocked}", MissingError.exit_code)
             )
             return
     failure = None if error is None else from_exception(error)

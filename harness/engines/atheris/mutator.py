@@ -109,9 +109,11 @@ def _checked(mutate: Mutate, data: bytes, max_size: int, rng: random.Random) -> 
     try:
         made: object = mutate(data, max_size, rng)
     except Exception as error:  # the target's author needs one line, not a traceback
-        raise FarmError(f"its mutator raises {type(error).__name__}: {error}") from error
+        raise FarmError(f"the custom mutator raised {type(error).__name__}: {error}") from error
     if not isinstance(made, bytes):
-        raise FarmError(f"its mutator returns {type(made).__name__}: return bytes")
+        raise FarmError(f"the custom mutator returned {type(made).__name__} instead of bytes")
     if len(made) > max_size:
-        raise FarmError(f"its mutator returns {len(made)} bytes, max_size was {max_size}")
+        raise FarmError(
+            f"the custom mutator returned {len(made)} bytes, but max_size was {max_size}"
+        )
     return made

@@ -36,7 +36,9 @@ class Drawn:
         except FarmError:
             raise
         except Exception as error:  # the user needs one line, not a traceback
-            raise FarmError(f"{strategy} raises {type(error).__name__}: {error}") from error
+            raise FarmError(
+                f"the strategy {strategy} raised {type(error).__name__}: {error}"
+            ) from error
 
         @settings(
             database=None,

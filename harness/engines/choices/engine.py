@@ -26,7 +26,8 @@ TEAR_DOWN_S = 2.0
 
 
 def _rejects(selected: Selected) -> str:
-    return "" if selected.check.inputs(selected.subject).strategy else "it offers no strategy"
+    has_strategy = selected.check.inputs(selected.subject).strategy
+    return "" if has_strategy else "the check has no Hypothesis strategy"
 
 
 def _test_name(data: bytes) -> str | None:
@@ -45,7 +46,7 @@ ENGINE = Engine(
     capabilities=Capabilities(execution_cost=COST),
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
-    not_exportable="a test case of Hypothesis",
+    not_exportable="a Hypothesis test case",
 )
 
 PYTEST = Engine(
@@ -57,5 +58,5 @@ PYTEST = Engine(
     inputs=InputFormat("choices", _test_name),
     capabilities=Capabilities(tests_project=True, execution_cost=COST, stop_s=TEAR_DOWN_S),
     forking=Forking(SUITE_WORKER, f"{_PACKAGE}.loaders:load_suite"),
-    not_exportable="a test case of Hypothesis",
+    not_exportable="a Hypothesis test case",
 )

@@ -94,11 +94,14 @@ class InnerCalls:
         """Yield a remark on each part of the test that is not fuzzed."""
         if self._expected:
             labels = ", ".join(sorted(self._expected))
-            yield f"not fuzzed, because the test catches their failure: {labels}"
+            yield f"@given calls not fuzzed, because the test catches their failure: {labels}"
         if self._in_thread:
-            yield "@given functions that it calls in other threads are not fuzzed"
+            yield "@given functions that the test calls in other threads are not fuzzed"
         if self._sensitive:
-            yield "the code after its @given calls is not checked: it relies on Hypothesis's engine"
+            yield (
+                "the test's code after its @given calls is not checked, "
+                "because it relies on Hypothesis's own engine"
+            )
 
     def turn(self, explore: Callable[[str, SuiteCase], None], after: str | None) -> Ended:
         """Run the test, passing each `@given` call to `explore`.

@@ -126,7 +126,7 @@ class Search:
         if explorer.executions < MANY:
             return ""
         if not explorer.valid:
-            return "tests nothing: assume() or filter() refuse every test case"
+            return "nothing was tested, because assume() or filter() rejected every test case"
         seen = explorer.pool.has_seen
         idle = sorted(rule for rule in explorer.case.rules if not seen(("step", rule)))
         return f"rules that never ran: {', '.join(idle)}" if idle else ""

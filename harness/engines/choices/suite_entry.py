@@ -72,13 +72,13 @@ class Tested:
             self.note, self.meant, self.over = ended.reason, ended.meant, True
         elif ended.error is not None:
             if self.turns > 1:  # the first time, it may have been an explicit example
-                self.note, self.over = "fails before its first test case", True
+                self.note, self.over = "the test fails before its first test case", True
         elif ended.calls is not None and ended.calls.in_thread:
-            self._leave_out("its @given function runs in another thread, which is not fuzzed")
+            self._leave_out("not fuzzed, because its @given function runs in another thread")
         elif self.inner is not None and not self.inner.labels:
-            self._leave_out("called no @given function when it was run")
+            self._leave_out("not fuzzed, because the test called no @given function")
         else:
-            self.note, self.over = "Hypothesis runs no test case of it", True
+            self.note, self.over = "Hypothesis ran no test cases for this test", True
 
     def _leave_out(self, note: str) -> None:
         self.note, self.meant, self.over = note, True, True
@@ -93,7 +93,7 @@ class Tested:
         ]
         notes += self.inner.notes() if self.inner else ()
         if self.has_died:
-            notes.append("it ended its process")
+            notes.append("the test killed its worker process")
         return Test(
             name=self.name,
             executions=self.executions,

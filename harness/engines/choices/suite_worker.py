@@ -61,7 +61,7 @@ class SuiteEngine:
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if loaded.suite is None:
-            raise ValueError(f"{spec.job} is no check of this engine")
+            raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec, self._channel, self._loaded = spec, channel, loaded
         self._suite: TestSuite = loaded.suite
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
@@ -85,7 +85,7 @@ class SuiteEngine:
             if name in self._by_name:
                 self._by_name[name].has_died = True
             if count >= DEATHS and name in self._by_name:
-                self._by_name[name].note = f"has no more turns: it ended {count} processes"
+                self._by_name[name].note = f"stopped after killing {count} worker processes"
                 self._by_name[name].over = True
         first = _share(spec.job, len(self._tests))
         if deaths:  # continue after the test that last killed a process

@@ -66,7 +66,7 @@ class Engine:
             drawn = self._drawn = Drawn(loaded, memory)
             self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
         else:
-            raise ValueError(f"{spec.job} is no check of this engine")
+            raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._search.explorer.case.own_process()
         self._watch = Watch(
             loaded.check.timeout_s,

@@ -21,7 +21,7 @@ class Engine:
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if not isinstance(loaded.check, Suite):
-            raise ValueError(f"{spec.job} is no check of this engine")
+            raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._scale = spec.scale
         self._channel = channel
         told = loaded.check.scenarios

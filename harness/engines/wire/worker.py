@@ -28,7 +28,7 @@ class Engine:
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if not isinstance(loaded.check, Wire):
-            raise ValueError(f"{spec.job} is no check of this engine")
+            raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec = spec
         self._graph = loaded.check.graph
         self._most_bytes = loaded.check.max_size_bytes
@@ -63,7 +63,7 @@ class Engine:
             try:
                 read(data)
             except ValueError:
-                remarks.remark("seeds left out: they are no dialogs")
+                remarks.remark("seeds skipped (not valid message sequences)")
             else:
                 yield data
 
