@@ -17,9 +17,9 @@ NAME = "fuzzfarm"
 """The package that contains the farm's top-level packages, such as `targets` and `harness`."""
 TYPES = {"harness.failure.Hang": "Hang", "targets.oracles.Violation": "Violation"}
 """The current names of the farm's own exception classes, keyed by their names in older failures."""
-_CHILD = re.compile(r"(?P<place>.+)/harness/children/(\w+/)*\w+\.py")
+_CHILD = re.compile(r"(?P<root>.+)/harness/children/(\w+/)*\w+\.py")
 """A pattern for the file of the child process that ran the subject in older versions."""
-_ROOMS = frozenset(("targets", "harness", "triage", "reports"))
+_PACKAGES = frozenset(("targets", "harness", "triage", "reports"))
 
 
 def today(failure: Failure) -> Failure:
@@ -29,8 +29,8 @@ def today(failure: Failure) -> Failure:
     child process. Module names are not enough, because a user's project may also have a package
     called `targets` or `harness`.
     """
-    places = {place for frame in _frames(failure) for place in _place_of_farm(frame)}
-    return _renamed(failure, tuple(places))
+    roots = {root for frame in _frames(failure) for root in _farm_root(frame)}
+    return _renamed(failure, tuple(roots))
 
 
 def today_modules(names: tuple[str, ...]) -> tuple[str, ...]:
@@ -55,22 +55,22 @@ def _frames(failure: Failure) -> Iterator[Frame]:
         yield from _frames(link)
 
 
-def _place_of_farm(frame: Frame) -> Iterator[str]:
+def _farm_root(frame: Frame) -> Iterator[str]:
     """Yield the folder that contained the farm's packages, if this frame belongs to a child
     process.
     """
     found = _CHILD.fullmatch(frame.file)
     if found and (frame.module == "__main__" or frame.module.startswith("harness.children.")):
-        yield found["place"]
+        yield found["root"]
 
 
-def _renamed(failure: Failure, places: tuple[str, ...]) -> Failure:
+def _renamed(failure: Failure, roots: tuple[str, ...]) -> Failure:
     return dataclasses.replace(
         failure,
-        type=_type(failure.type) if places or failure.type in TYPES else failure.type,
-        frames=tuple(_frame(frame, places) for frame in failure.frames),
-        chain=tuple(_renamed(link, places) for link in failure.chain),
-        members=tuple(_renamed(link, places) for link in failure.members),
+        type=_type(failure.type) if roots or failure.type in TYPES else failure.type,
+        frames=tuple(_frame(frame, roots) for frame in failure.frames),
+        chain=tuple(_renamed(link, roots) for link in failure.chain),
+        members=tuple(_renamed(link, roots) for link in failure.members),
     )
 
 
@@ -78,10 +78,10 @@ def _type(name: str) -> str:
     return TYPES.get(name) or (f"{NAME}.{name}" if _is_ours(name.rpartition(".")[0]) else name)
 
 
-def _frame(frame: Frame, places: tuple[str, ...]) -> Frame:
+def _frame(frame: Frame, roots: tuple[str, ...]) -> Frame:
     inside = (
-        any(frame.file.startswith(f"{place}/{room}/") for place in places for room in _ROOMS)
-        and frame.module.partition(".")[0] in _ROOMS
+        any(frame.file.startswith(f"{root}/{package}/") for root in roots for package in _PACKAGES)
+        and frame.module.partition(".")[0] in _PACKAGES
     )
     return dataclasses.replace(frame, module=f"{NAME}.{frame.module}") if inside else frame
 
@@ -90,7 +90,7 @@ def _is_ours(module: str) -> bool:
     """Return whether this is the old name of one of the farm's modules, without the `fuzzfarm.`
     prefix.
     """
-    if module.partition(".")[0] not in _ROOMS or "." not in module:
+    if module.partition(".")[0] not in _PACKAGES or "." not in module:
         return False
     if module.startswith("harness.children."):
         return True

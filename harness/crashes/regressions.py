@@ -22,8 +22,8 @@ def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
     """
     found = selected.found
     seen: set[str] = set()
-    for place in dict.fromkeys((found.corpus, rulings.place(found))):
-        folder = place / FOLDER / selected.check_name
+    for root in dict.fromkeys((found.corpus, rulings.place(found))):
+        folder = root / FOLDER / selected.check_name
         for path in sorted(folder.glob("crash-*")):
             if _ID.fullmatch(path.name) and path.is_file() and path.name not in seen:
                 seen.add(path.name)

@@ -69,23 +69,23 @@ def record(
     home: Home,
     sighting: Sighting,
     decided: Rulings = rulings.NONE,
-    tell: Callable[[str], object] = str,
+    warn: Callable[[str], object] = str,
 ) -> tuple[Crash, bool]:
     """Store an occurrence. Return the updated crash, and whether the crash is new.
 
     This is safe while other processes use the store, even suspended ones. An unreadable folder is
-    left untouched, and the callback receives a warning line about it.
+    left untouched, and `warn` receives a warning line about it.
     """
     latest = decided.ruled(of(sighting))
     with store_lock.if_free(home) as blocker:
         if blocker:
-            tell(f"{blocker} holds the lock on {home.crashes}; storing crashes without the lock")
+            warn(f"{blocker} holds the lock on {home.crashes}; storing crashes without the lock")
             before = pending.known(home, (latest.id, *latest.aliases))
             return pending.add(home, _counted(latest, before), before), before is None
         _catch_up(home)
         known = read(home.crash(latest.id)) or _adopted(home, latest)
         if isinstance(known, Problem):
-            tell(f"{known}; {advice(home)}")
+            warn(f"{known}; {advice(home)}")
         crash = _joined(home, _counted(latest, known), known)
         _merge_pending(home)  # in case this process was suspended while it had the lock
         return crash, known is None
@@ -341,8 +341,8 @@ def _is_another(known: Crash, crash: Crash) -> bool:
     if call is None or known.fingerprint != coarser(failure, own):
         return False
     frames = (frame for link in links(known.example.failure) for frame in link.frames)
-    place = (original_name(call.module), call.function)
-    return all((original_name(frame.module), frame.function) != place for frame in frames)
+    location = (original_name(call.module), call.function)
+    return all((original_name(frame.module), frame.function) != location for frame in frames)
 
 
 def _renamed(home: Home, before: str, crash: Crash) -> Crash:

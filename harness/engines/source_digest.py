@@ -23,8 +23,8 @@ _NO_CODE: Final = frozenset(("__pycache__", "node_modules", "site-packages", "bu
 
 
 @functools.cache
-def digest(package: str | None, modules: tuple[str, ...], places: tuple[str, ...]) -> str:
-    """Return a digest of the files of `modules`, which are searched for in `places` and on
+def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ...]) -> str:
+    """Return a digest of the files of `modules`, which are searched for in `folders` and on
     `sys.path`.
 
     `package` is the distribution that contains the modules. If it was installed from a package
@@ -35,7 +35,7 @@ def digest(package: str | None, modules: tuple[str, ...], places: tuple[str, ...
     if package is not None and folder is None:
         return ""
     own = [] if folder is None else [folder, folder / "src"]
-    roots = [*own, *map(pathlib.Path, (*places, *sys.path))]
+    roots = [*own, *map(pathlib.Path, (*folders, *sys.path))]
     found = [path for name in modules for path in _module(name, roots)] or own[:1]
     return of_files(found)
 
@@ -69,8 +69,8 @@ def _installed_from(package: str) -> pathlib.Path | None:
     or is not installed.
     """
     try:
-        told = importlib.metadata.distribution(package).read_text("direct_url.json")
-        url = urllib.parse.urlsplit(str(json.loads(told)["url"])) if told else None
+        text = importlib.metadata.distribution(package).read_text("direct_url.json")
+        url = urllib.parse.urlsplit(str(json.loads(text)["url"])) if text else None
     except (importlib.metadata.PackageNotFoundError, ValueError, KeyError, TypeError):
         return None
     if url is None:

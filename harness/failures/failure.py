@@ -31,7 +31,7 @@ MAX_TEXT = 64 * 1024
 """The maximum number of characters of traceback text that are stored."""
 MAX_MESSAGE = 2000
 """The maximum number of characters of a message that are stored."""
-MAX_TOLD = 60
+MAX_SHOWN_FRAMES = 60
 """The number of innermost frames of an exception that its traceback text shows."""
 MAX_CHAIN = 8
 """The maximum causes and contexts stored per exception. A longer chain keeps both of its ends."""
@@ -181,11 +181,11 @@ def from_exception(error: BaseException) -> Failure:
 def _describe(error: BaseException, seen: set[int], depth: int) -> Failure:
     seen.add(id(error))
     links: list[tuple[BaseException, str]] = []
-    link, via = _behind(error)
+    link, via = _cause_or_context(error)
     while link is not None and id(link) not in seen:
         seen.add(id(link))
         links.append((link, via))
-        link, via = _behind(link)
+        link, via = _cause_or_context(link)
     if len(links) > MAX_CHAIN:  # keep the last link, which is the root cause
         links = links[: MAX_CHAIN // 2] + links[-(MAX_CHAIN // 2) :]
     chain = tuple(_link(link, via, seen, depth) for link, via in links)
@@ -207,7 +207,7 @@ def _link(error: BaseException, via: str, seen: set[int], depth: int) -> Failure
     )
 
 
-def _behind(error: BaseException) -> tuple[BaseException | None, str]:
+def _cause_or_context(error: BaseException) -> tuple[BaseException | None, str]:
     if error.__cause__ is not None:
         return error.__cause__, "cause"
     return (None if error.__suppress_context__ else error.__context__), "context"
@@ -236,9 +236,9 @@ def _message(error: BaseException) -> str:
 def _text(error: BaseException) -> str:
     # With `limit` alone, Python computes the columns of all frames, which takes a second for a deep
     # recursion.
-    first = next(iter(_entries(error)[-MAX_TOLD:]), None)
+    first = next(iter(_entries(error)[-MAX_SHOWN_FRAMES:]), None)
     try:
-        lines = traceback.format_exception(type(error), error, first, limit=-MAX_TOLD)
+        lines = traceback.format_exception(type(error), error, first, limit=-MAX_SHOWN_FRAMES)
         return "".join(lines)[-MAX_TEXT:]
     except Exception as broken:  # a broken `__str__` or `__repr__` must not hide the crash
         return f"{qualified(type(error))} <traceback unavailable: {type(broken).__name__}>\n"
@@ -262,15 +262,15 @@ def _frames(error: BaseException) -> tuple[Frame, ...]:
         half = MAX_FRAMES // 2
         entries = entries[:half] + entries[-half:]
     plain = len(entries) - MAX_STATEMENTS
-    told = [("", "") if at < plain else _statement(item) for at, item in enumerate(entries)]
+    statements = [("", "") if at < plain else _statement(item) for at, item in enumerate(entries)]
     return tuple(
         Frame(
             module := str(item.tb_frame.f_globals.get("__name__", "?")),
             item.tb_frame.f_code.co_qualname,
             item.tb_lineno,
             item.tb_frame.f_code.co_filename,
-            *told[at],
-            knows=at < MAX_KNOWING and is_known(item, error, told[at][0]),
+            *statements[at],
+            knows=at < MAX_KNOWING and is_known(item, error, statements[at][0]),
             project=ownership.is_project(module, item.tb_frame.f_code.co_filename),
         )
         for at, item in enumerate(entries)

@@ -106,8 +106,8 @@ def fingerprint(failure: Failure, own: tuple[str, ...]) -> str:
 
 
 def _line(found: Parts) -> str:
-    told = (found.kind, found.type, found.place, found.detail)
-    return "|".join(_plain(part) for part in (FORM, *told) if part)
+    fields = (found.kind, found.type, found.place, found.detail)
+    return "|".join(_plain(part) for part in (FORM, *fields) if part)
 
 
 def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
@@ -219,16 +219,16 @@ def _of_statement(
     if library or any(step.dropped == ASSERTER for step in ours):
         return dataclasses.replace(found, place=function, detail=surroundings(statement).text)
     if raises(statement) or ours[-1].dropped == RAISER:
-        told = _told(link.message, statement)
+        words = _leading_words(link.message, statement)
         return dataclasses.replace(
-            found, place=module if told else function, detail=f"raise {told}".rstrip()
+            found, place=module if words else function, detail=f"raise {words}".rstrip()
         )
     unknown = _UNKNOWN_NAME.match(link.message) if link.type == "NameError" else None
     if unknown:
         return dataclasses.replace(found, place=module, detail=unknown[1])
-    if version > 6 and (refused := _NOT_SET.match(link.message)):
+    if version > 6 and (assignment := _NOT_SET.match(link.message)):
         # Few statements in a module fail this way, and they are often moved into a helper.
-        return dataclasses.replace(found, place=module, detail=refused[0])
+        return dataclasses.replace(found, place=module, detail=assignment[0])
     statement = first_choice(statement) if version > 6 else statement
     what = shape(statement)
     if what.is_telling:
@@ -266,7 +266,7 @@ def _stated(about: str) -> str:
     return " ".join(about.partition("\n")[0].split()).strip(_EDGES).lower()
 
 
-def _told(message: str, statement: str) -> str:
+def _leading_words(message: str, statement: str) -> str:
     """Return the first words of a raised message that come from the program and not from the input.
 
     A string literal in the statement is preferred. Otherwise the start of the message is used,
@@ -295,15 +295,15 @@ def _endless(link: Failure, sieve: Sieve) -> Frame | None:
     Return None if no function was identified, or if it is recursive, because the functions of a
     recursion vary with the input.
     """
-    _, said, function = link.message.rpartition(ENDLESS_IN)
+    _, separator, function = link.message.rpartition(ENDLESS_IN)
     in_loop = function.startswith(("selectors.", "asyncio."))
     if in_loop and any(map(is_event_loop, link.frames)):
         return next(reversed(sieve.names(link.frames)), None)  # the coroutine that never finishes
     name = function.rpartition(".")[2]
-    inner = [at for at, frame in enumerate(link.frames) if said and bare(frame) == name]
+    inner = [at for at, frame in enumerate(link.frames) if separator and bare(frame) == name]
     names = sieve.names(link.frames[: inner[-1] + 1]) if inner else []
-    places = list(map(place, names))
-    return names[-1] if names and places.count(places[-1]) == 1 else None
+    locations = list(map(place, names))
+    return names[-1] if names and locations.count(locations[-1]) == 1 else None
 
 
 def _busiest(names: Sequence[Frame]) -> str:
@@ -428,10 +428,10 @@ def _type(name: str) -> str:
 def _plain(text: str, also: str = "|") -> str:
     """Return the text on one line, with unprintable characters and those in `also` escaped."""
     return "".join(
-        letter if letter.isprintable() and letter not in also else _escaped(letter)
-        for letter in text
+        character if character.isprintable() and character not in also else _escaped(character)
+        for character in text
     )
 
 
-def _escaped(letter: str) -> str:
-    return "\\x7c" if letter == "|" else letter.encode("unicode_escape").decode("ascii")
+def _escaped(character: str) -> str:
+    return "\\x7c" if character == "|" else character.encode("unicode_escape").decode("ascii")

@@ -122,12 +122,12 @@ class Sieve:
 
         Wrappers and helpers are kept if no other frame would remain.
         """
-        told = [(frame, self._foreign(frame, self._tier)) for frame in frames]
-        steps = [Step(frame, why or _passes_on(frame)) for frame, why in told]
+        reasons = [(frame, self._foreign(frame, self._tier)) for frame in frames]
+        steps = [Step(frame, why or _passes_on(frame)) for frame, why in reasons]
         steps = _without_raisers(steps, self._asserters)
         if any(not step.dropped for step in steps):
             return steps
-        return [Step(frame, why) for frame, why in told]
+        return [Step(frame, why) for frame, why in reasons]
 
     def names(self, frames: Sequence[Frame], *, also_raisers: bool = False) -> list[Frame]:
         """Return the frames that may identify the failure, outermost first."""

@@ -31,7 +31,7 @@ On any other fatal error, the interpreter aborts.
 _LATE = re.compile(
     r"(?i)time_?d?_?out\w*$|^timeout|hang$|alarm\w*$|deadline\w*$|^KeyboardInterrupt$"
 )
-_SAID = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\):\Z|\)!\Z")
+_REPORT_HINT = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\):\Z|\)!\Z")
 
 
 def failure_from_output(text: str) -> Failure | None:
@@ -49,7 +49,7 @@ def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
     found = [
         (at, start)
         for at, line in enumerate(lines)
-        if _SAID.search(line)
+        if _REPORT_HINT.search(line)
         if (start := _FATAL.fullmatch(line))
     ]
     named = [item for item in found if any(list(item[1].groups())[1:])] or found

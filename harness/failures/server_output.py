@@ -45,10 +45,10 @@ def of(log: str) -> str:
     'crashed by signal: _, at _'
     """
     lines = [line.strip() for line in log[-4 * MAX_TEXT :].splitlines()]
-    said = [line for line in lines if line][-MAX_LINES:]
-    deadly = [line for line in said if _DEADLY.search(line)]
-    wrong = [line for line in said[-NEAR:] if _WRONG.search(line)]
-    line = (deadly or wrong or said or [""])[-1][: 4 * MAX_WORDS]
+    recent = [line for line in lines if line][-MAX_LINES:]
+    deadly = [line for line in recent if _DEADLY.search(line)]
+    wrong = [line for line in recent[-NEAR:] if _WRONG.search(line)]
+    line = (deadly or wrong or recent or [""])[-1][: 4 * MAX_WORDS]
     while (mark := _MARK.match(line)) and mark.end() < len(line):
         line = line[mark.end() :]
     for values in _VALUES:

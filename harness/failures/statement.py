@@ -24,7 +24,7 @@ _TOKEN = re.compile(
     r"""[rRbBuUfFtT]{0,2}(?:'''|\"\"\"|'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*")"""
     r"|(?P<comment>\#.*)|(?P<open>[(\[{])|(?P<close>[)\]}])|[^'\"#()\[\]{}]+|."
 )
-_BLANK = re.compile(r"%[^%\s]*[a-zA-Z]|\{[^{}]*\}")
+_PLACEHOLDER = re.compile(r"%[^%\s]*[a-zA-Z]|\{[^{}]*\}")
 _CLOSING = {"(": ")", "[": "]", "{": "}"}
 _BUILTINS = frozenset(dir(builtins))
 _METHODS = frozenset(
@@ -162,8 +162,8 @@ def literal(statement: str) -> str:
     for node in ast.walk(tree) if tree is not None else ():
         match node:
             case ast.Constant(value=str() as text):
-                if told := _BLANK.split(text.strip(), maxsplit=1)[0].strip():
-                    return told
+                if start := _PLACEHOLDER.split(text.strip(), maxsplit=1)[0].strip():
+                    return start
     return ""
 
 

@@ -69,7 +69,7 @@ class _Group:
     idle: tuple[int, ...]
     """The result of `read` if none of the branches was taken."""
     counters: memoryview
-    room: memoryview
+    capacity: memoryview
     """The counters of the group's branches, followed by free counters for branches that join
     later."""
     first: int
@@ -177,10 +177,10 @@ def _take_in() -> None:
         _known.add(branch)
         _reached.append(branch)
     while (first := _grouped()) < len(_reached):
-        if _groups and len(_groups[-1].idle) < len(_groups[-1].room):
-            _groups[-1] = _group(_groups[-1].first, _groups[-1].room)
+        if _groups and len(_groups[-1].idle) < len(_groups[-1].capacity):
+            _groups[-1] = _group(_groups[-1].first, _groups[-1].capacity)
         else:
-            _groups.append(_group(first, _room()))
+            _groups.append(_group(first, _allocate_counters()))
 
 
 def _grouped() -> int:
@@ -188,7 +188,7 @@ def _grouped() -> int:
     return _groups[-1].first + len(_groups[-1].idle) if _groups else 0
 
 
-def _room() -> memoryview:
+def _allocate_counters() -> memoryview:
     """Allocate counters for a new group from the file that has the most unassigned counters."""
     if not _start:
         return memoryview(bytearray(GROUP))
@@ -200,11 +200,11 @@ def _room() -> memoryview:
     return memoryview((ctypes.c_ubyte * size).from_address(address)).cast("B")
 
 
-def _group(first: int, room: memoryview) -> _Group:
+def _group(first: int, capacity: memoryview) -> _Group:
     """Build a group of the reached branches from index `first` on, as many as there are counters
     for.
     """
-    branches = _reached[first : first + len(room)]
+    branches = _reached[first : first + len(capacity)]
 
     def function_of(code: types.CodeType) -> Any:
         constants = (branches[int(one)] if type(one) is str else one for one in code.co_consts)
@@ -212,7 +212,7 @@ def _group(first: int, room: memoryview) -> _Group:
 
     size = len(branches)
     clearing, reading = map(function_of, _codes(size))
-    return _Group(clearing, reading, (0,) * size, room[:size], room, first)
+    return _Group(clearing, reading, (0,) * size, capacity[:size], capacity, first)
 
 
 @functools.cache

@@ -42,22 +42,22 @@ def folder() -> pathlib.Path | None:
     """
     if sys.pycache_prefix is not None:
         return pathlib.Path(sys.pycache_prefix)
-    for place in _places():
+    for candidate in _candidates():
         try:
-            pathlib.Path(place).mkdir(0o700, parents=True, exist_ok=True)
+            pathlib.Path(candidate).mkdir(0o700, parents=True, exist_ok=True)
             # Code is loaded from here, so other users must not be able to write to it.
-            status = os.lstat(place)
+            status = os.lstat(candidate)
         except OSError:
             continue
-        if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(place, 7):
-            return pathlib.Path(place)
+        if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(candidate, 7):
+            return pathlib.Path(candidate)
     return None
 
 
-def _places() -> Iterator[str]:
-    told = os.environ.get("XDG_CACHE_HOME", "")
+def _candidates() -> Iterator[str]:
+    configured = os.environ.get("XDG_CACHE_HOME", "")
     usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises without a home directory
-    yield f"{told if pathlib.PurePath(told).is_absolute() else usual}/fuzzfarm"
+    yield f"{configured if pathlib.PurePath(configured).is_absolute() else usual}/fuzzfarm"
     import tempfile  # every process needs the folder, but few get this far
 
     yield f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"
@@ -68,8 +68,8 @@ def keep(*, always: bool = False) -> None:
 
     With `always`, new bytecode goes to the cache even if Python could write next to the sources.
     """
-    is_told, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
-    if not is_told:
+    has_prefix, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
+    if not has_prefix:
         kept = None if not always and _python_keeps() else folder()
         if kept is None:
             return
@@ -87,10 +87,10 @@ def keep(*, always: bool = False) -> None:
             name, slash, rest = path.removeprefix(brought).partition("/")
             with contextlib.suppress(OSError):  # it is not a link
                 # This runs on each import of a supplied module, and the result has to be a str.
-                place = os.readlink(brought + name)  # noqa: PTH115 - pathlib is slower
-                path = place + slash + rest
-        if not is_told and _fits(beside := _beside(path), path):
-            return beside
+                target = os.readlink(brought + name)  # noqa: PTH115 - pathlib is slower
+                path = target + slash + rest
+        if not has_prefix and _fits(default := _default_path(path), path):
+            return default
         return usual(path, *terms, **named)
 
     machinery.cache_from_source = cache_from_source
@@ -102,7 +102,7 @@ def _python_keeps() -> bool:
     return not sys.dont_write_bytecode and all(os.access(path, os.W_OK) for path in packages)
 
 
-def _beside(path: str) -> str:
+def _default_path(path: str) -> str:
     """Return the default `__pycache__` path of a source file's bytecode."""
     head, name = os.path.split(path)
     level = f".opt-{sys.flags.optimize}" if sys.flags.optimize else ""
@@ -147,17 +147,17 @@ def prune() -> None:
 
     This scans at most once a day.
     """
-    place = folder()
-    if place is None:
+    root = folder()
+    if root is None:
         return
-    now_s, stamp = time.time(), place / "pruned"
+    now_s, stamp = time.time(), root / "pruned"
     try:
         if stamp.exists() and now_s - stamp.stat().st_mtime < _DAY_S:
             return
         stamp.touch()
-        theirs = str(place) == sys.pycache_prefix
+        theirs = str(root) == sys.pycache_prefix
         for part in (INSTRUMENTED, METHODS, *(() if theirs else ("bytecode",))):
-            for path in (place / part).rglob("*"):
+            for path in (root / part).rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)
     except OSError:  # another run is pruning, or the folder is read-only; both are harmless

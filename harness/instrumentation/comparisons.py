@@ -68,7 +68,7 @@ class Compares:
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
         self._versions = Versions(prefixes, Source.quiet)
-        self._tells = True
+        self._is_enabled = True
         self._pace = Pace()
         self._reached = 0
 
@@ -77,15 +77,15 @@ class Compares:
         before, self._reached = self._reached, branch_counts.reached()
         self.tell(self._pace.tells(self._reached - before))
 
-    def tell(self, tells: bool) -> None:
+    def tell(self, enabled: bool) -> None:
         """Switch comparison reporting on or off for function calls that start from now on."""
-        if tells == self._tells or not self.prepare():
+        if enabled == self._is_enabled or not self.prepare():
             return
-        self._tells = tells
+        self._is_enabled = enabled
         for function, full, quiet in self._versions.found:
             # Unless the subject has replaced it.
-            if function.__code__ is (quiet if tells else full):
-                function.__code__ = full if tells else quiet
+            if function.__code__ is (quiet if enabled else full):
+                function.__code__ = full if enabled else quiet
 
     def prepare(self) -> bool:
         """Load the code without comparison hooks, which may take seconds.

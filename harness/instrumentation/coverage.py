@@ -126,4 +126,4 @@ def hear_landmarks() -> None:
     native: Any = atheris
     numbers = [native._reserve_counter() for _ in range(module.PLACES)]
     # Look the hook up on each call, because the choices engine replaces it.
-    module.listen(lambda place: native._trace_branch(numbers[place]))
+    module.listen(lambda index: native._trace_branch(numbers[index]))

@@ -55,7 +55,7 @@ def code_of(
 
     `makers` are the files of any code that transforms the source. They are part of the cache key.
     """
-    kept = _place(path, tuple(makers), hooks)
+    kept = _cache_path(path, tuple(makers), hooks)
     if kept is not None:
         with contextlib.suppress(OSError, ValueError, EOFError, TypeError):  # absent, or damaged
             code = marshal.loads(kept.read_bytes())
@@ -86,7 +86,7 @@ def renamed(code: types.CodeType, path: str) -> types.CodeType:
     return _with(code, lambda constant: constant, path)
 
 
-def _place(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | None:
+def _cache_path(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | None:
     """Return the path of the cache file, or None if there is no cache.
 
     With `makers`, the key includes the source's path, because transformed code may contain it.

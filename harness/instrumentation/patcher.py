@@ -48,20 +48,20 @@ def own_ways(*, counts: bool) -> Iterator[Iterator[int]]:
     """
     from atheris import instrument_bytecode
 
-    places: Any = instrument_bytecode
-    usual = places.Instruction, places.Instrumentor
+    module: Any = instrument_bytecode
+    usual = module.Instruction, module.Instrumentor
     branches = itertools.count()
     # atheris iterates over a set in address order, which differs between processes. Without an
     # ordered set, the branch numbers would differ too.
-    places.set = _Ordered
+    module.set = _Ordered
     if IS_KNOWN:
-        places.Instruction = _quick_instruction()
+        module.Instruction = _quick_instruction()
     if counts:
-        places.Instrumentor = _counting(branches)
+        module.Instrumentor = _counting(branches)
     try:
         yield branches
     finally:
-        places.Instruction, places.Instrumentor = usual
+        module.Instruction, module.Instrumentor = usual
 
 
 @functools.cache
@@ -116,7 +116,7 @@ def _counting(branches: Iterator[int]) -> type:
             self._more = len(self.consts)
             self.consts.append(MORE)
 
-        def _generate_trace_branch_invocation(self, place: Any) -> list[Any]:
+        def _generate_trace_branch_invocation(self, location: Any) -> list[Any]:
             """Return the instructions for `branch.hits = MORE[branch.hits]`."""
             self.consts.append(BRANCH + next(branches))
             branch = ("LOAD_CONST", len(self.consts) - 1)
@@ -124,7 +124,7 @@ def _counting(branches: Iterator[int]) -> type:
                 *(("LOAD_CONST", self._more), branch, ("LOAD_ATTR", self._get_name("hits")), _ITEM),
                 *(branch, ("STORE_ATTR", self._names.index("hits"))),
             ]
-            return [instrument_bytecode._generate_instruction(*step, place) for step in steps]
+            return [instrument_bytecode._generate_instruction(*step, location) for step in steps]
 
         def to_code(self) -> types.CodeType:
             """Return the patched code, with a stack no larger than it needs.

@@ -85,7 +85,7 @@ def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> N
         return
     # Code objects compare by content, so code that was modified has no match and is left alone.
     patched = dict(exclusions.pairs(plain, source.instrument(finder.hooks)))
-    places = {(code.co_qualname, code.co_firstlineno) for code in patched}
+    locations = {(code.co_qualname, code.co_firstlineno) for code in patched}
     changed = []
     for function in functions:
         own = function.__code__
@@ -94,7 +94,7 @@ def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> N
         except TypeError:  # an import hook has added constants that have no hash
             code = None
         if code is None:
-            if own.co_filename == path and (own.co_qualname, own.co_firstlineno) in places:
+            if own.co_filename == path and (own.co_qualname, own.co_firstlineno) in locations:
                 changed.append(f"{name}.{own.co_qualname}")
             continue
         # A frozen module has no file name, and a replay must show the same frames.

@@ -90,15 +90,15 @@ class Batch:
         return next(self.candidates(index))
 
 
-def read_into(place: memoryview, orders: int) -> memoryview | None:
+def read_into(buffer: memoryview, orders: int) -> memoryview | None:
     """Fill a buffer from a file descriptor and return the buffer, or None at the end of the input.
 
     The read is unbuffered, because another process may read the bytes that follow.
     """
     at = 0
-    while at < len(place):
-        count = os.readv(orders, [place[at:]])
+    while at < len(buffer):
+        count = os.readv(orders, [buffer[at:]])
         if count == 0:
             return None
         at += count
-    return place
+    return buffer

@@ -62,9 +62,9 @@ class Ledger:
         self._read_bytes += len(whole)
         found = _LINE.findall(whole.decode("ascii", "replace"))
         self.lines += len(found)
-        told = dict(found)
-        self.verdicts.update(told)
-        return told
+        appended = dict(found)
+        self.verdicts.update(appended)
+        return appended
 
     def write(self, verdicts: Mapping[str, str]) -> None:
         """Append verdicts, keyed by SHA-256.

@@ -56,8 +56,8 @@ def read(folder: pathlib.Path) -> bytes | None:
         with (folder / NAME).open("rb") as file:
             # The length is stored plus one, so that an empty input differs from no input.
             size = int.from_bytes(file.read(HEADER_BYTES)[:COUNT_AT], "little") - 1
-            room = os.fstat(file.fileno()).st_size - HEADER_BYTES
-            return file.read(size) if 0 <= size <= room else None
+            capacity = os.fstat(file.fileno()).st_size - HEADER_BYTES
+            return file.read(size) if 0 <= size <= capacity else None
     except FileNotFoundError:
         return None
 

@@ -43,8 +43,8 @@ def write(folder: pathlib.Path, outline: Outline, *, spare: bool = False) -> Non
     """
     steps = [step.hex() for step in outline.steps]
     others = [step.hex() for step in outline.spare] if spare else []
-    told = [outline.beginning.hex(), steps, outline.lists, others]
-    (folder / NAME).write_text(json.dumps(told), encoding="ascii")
+    fields = [outline.beginning.hex(), steps, outline.lists, others]
+    (folder / NAME).write_text(json.dumps(fields), encoding="ascii")
 
 
 def read(folder: pathlib.Path) -> Outline:

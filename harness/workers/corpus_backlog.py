@@ -42,7 +42,7 @@ the process.
 """
 FEW: Final = 64
 """The corpus size up to which all inputs are kept, even those that add no coverage."""
-NAME_LETTERS: Final = 64
+NAME_LENGTH: Final = 64
 """The length of an input's file name, which is a SHA-256 in hexadecimal.
 
 Files with other names are ignored until the supervisor imports them.
@@ -53,14 +53,14 @@ Files with other names are ignored until the supervisor imports them.
 class Item:
     """An input from the shared corpus.
 
-    `needed` means that the input was measured and adds coverage for the subject. `is_news` means
+    `needed` means that the input was measured and adds coverage for the subject. `is_recent` means
     that it was found after this worker started, possibly by this worker.
     """
 
     name: str
     data: bytes
     needed: bool
-    is_news: bool = False
+    is_recent: bool = False
 
 
 class Backlog:
@@ -73,8 +73,8 @@ class Backlog:
         self._channel = channel
         self._folder = spec.store
         self._max_size_bytes = max_size_bytes
-        ledger = pathlib.Path(spec.ledger)
-        self._ledger = Ledger(ledger)
+        index_path = pathlib.Path(spec.ledger)
+        self._index = Ledger(index_path)
         self.measures = spec.measure
         self._seen = set(spec.deadly)
         """The names of the inputs that this worker has already loaded or must skip."""
@@ -82,14 +82,14 @@ class Backlog:
         self._damaged: list[str] = []
         self._rest_until_s = self._owed_s = 0.0
         self._looked_s = now_s()
-        verdicts = self._ledger.news()
+        verdicts = self._index.news()
         every = os.listdir(self._folder)  # noqa: PTH208 - three times as fast as pathlib
-        names = [name for name in every if len(name) == NAME_LETTERS]
+        names = [name for name in every if len(name) == NAME_LENGTH]
         self._are_few = len(names) <= FEW
         # Each run starts at a different offset, so that no input of a large corpus is always last.
         start = spec.seed % max(len(names), 1)
         names = [name for name in names[start:] + names[:start] if name not in self._seen]
-        self._news: collections.deque[str] = collections.deque()
+        self._new_finds: collections.deque[str] = collections.deque()
         self._needed = collections.deque(name for name in names if verdicts.get(name) == NEEDED)
         claimed = [name for name in names if verdicts.get(name) == CLAIMED]
         unknown = [name for name in names if name not in verdicts]
@@ -97,7 +97,7 @@ class Backlog:
         self._again = collections.deque(spent[:AGAIN] if self.measures else ())
         self._again_s = time.process_time() + AGAIN_S
         # A small corpus is useful to every run, so concurrent runs do not divide it between them.
-        locks = ledger.with_name(f".{ledger.name}.shares")
+        locks = index_path.with_name(f".{index_path.name}.shares")
         shared = self.measures and not self._are_few
         self._unmeasured = Shares(locks if shared else None, claimed + unknown)
 
@@ -136,7 +136,7 @@ class Backlog:
         if time.process_time() + TICK_S / 2 < self._rest_until_s:
             return False
         return (
-            bool(self._news or self._needed or self._unmeasured or self._tries_again())
+            bool(self._new_finds or self._needed or self._unmeasured or self._tries_again())
             or now_s() - self._looked_s >= LOOK_S
         )
 
@@ -150,14 +150,14 @@ class Backlog:
             self._looked_s = now_s()
             self._look()
         while time.process_time() - began_s + self._owed_s < PORTION_S:
-            queue = self._news or self._needed
+            queue = self._new_finds or self._needed
             needed = bool(queue)
             name = queue.popleft() if needed else self._unmeasured.take()
             if name is None and self._tries_again():
                 name = self._again.popleft()
             if name is None:
                 break
-            item = self._take(name, needed, queue is self._news)
+            item = self._take(name, needed, queue is self._new_finds)
             if item is not None:
                 yield item
         end_s = time.process_time()
@@ -193,9 +193,9 @@ class Backlog:
             self._channel.say(Measured(verdicts, tuple(damaged)))
 
     def _look(self) -> None:
-        for name, verdict in self._ledger.news().items():
+        for name, verdict in self._index.news().items():
             if verdict == NEEDED:
-                self._news.append(name)
+                self._new_finds.append(name)
             elif verdict == CLAIMED:
                 if self.measures:
                     self._unmeasured.add(name)
@@ -203,7 +203,7 @@ class Backlog:
                 self._seen.add(name)
         self._unmeasured.retry()
 
-    def _take(self, name: str, needed: bool, is_news: bool = False) -> Item | None:
+    def _take(self, name: str, needed: bool, is_recent: bool = False) -> Item | None:
         """Read an input. Return None if it was already loaded, has been deleted, or does not match
         its hash.
         """
@@ -222,7 +222,7 @@ class Backlog:
         if data is None or hashlib.sha256(data).hexdigest() != name:
             self._damaged.append(name)
             return None
-        return Item(name, data, needed, is_news)
+        return Item(name, data, needed, is_recent)
 
 
 def read_plain(path: str, max_size_bytes: int) -> bytes | None:

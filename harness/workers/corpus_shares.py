@@ -15,7 +15,7 @@ import pathlib
 from collections.abc import Iterable
 from typing import Final
 
-LETTERS: Final = 2
+PREFIX_DIGITS: Final = 2
 """The number of leading hexadecimal digits of an input's name that determine its share."""
 
 
@@ -44,7 +44,7 @@ class Shares:
 
     def add(self, name: str) -> None:
         """Add a name to the end of the queue."""
-        share = name[:LETTERS]
+        share = name[:PREFIX_DIGITS]
         if self._file is None or share in self._held:
             self._ready.append(name)
         else:
@@ -70,14 +70,14 @@ class Shares:
                 self._ready.extend(self._waiting.pop(share))
         return self._ready.popleft() if self._ready else None
 
-    def _lock(self, place: int) -> bool:
+    def _lock(self, offset: int) -> bool:
         """Try to lock a share and return whether that succeeded.
 
         On a file system without locks, it always succeeds.
         """
         assert self._file is not None
         try:
-            fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, place, os.SEEK_SET)
+            fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, offset, os.SEEK_SET)
         except OSError as error:
             return error.errno not in {errno.EACCES, errno.EAGAIN}
         return True

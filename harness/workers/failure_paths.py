@@ -9,7 +9,7 @@ MAX_PATHS = 10_000
 """The maximum number of failure keys for which one process caches the fingerprint."""
 MAX_LINKS = 50
 """The maximum number of causes, contexts and group members of an exception that go into its key."""
-MAX_SAID = 200
+MAX_CHARACTERS = 200
 """The maximum number of characters of a message that go into the key."""
 
 
@@ -19,7 +19,7 @@ def path_of(error: BaseException) -> object:
     Two errors with equal keys have the same fingerprint.
     """
     if error.__context__ is None and not isinstance(error, BaseExceptionGroup):
-        return quick_key(error), _said(error)
+        return quick_key(error), _message_template(error)
     keys: list[object] = []
     waiting: list[BaseException | None] = [error]
     seen: set[int] = set()
@@ -28,19 +28,19 @@ def path_of(error: BaseException) -> object:
         if link is None or id(link) in seen:
             continue
         seen.add(id(link))
-        keys.append((quick_key(link), _said(link)))
+        keys.append((quick_key(link), _message_template(link)))
         waiting += [link.__cause__, None if link.__suppress_context__ else link.__context__]
         if isinstance(link, BaseExceptionGroup):
             waiting += link.exceptions
     return tuple(keys)
 
 
-def _said(error: BaseException) -> str:
+def _message_template(error: BaseException) -> str:
     """Return the constant part of the error's message, which can distinguish two bugs in one
     function.
     """
     try:
-        said = str(error)[:MAX_SAID]
-        return said if isinstance(error, NameError) else template(said)
+        message = str(error)[:MAX_CHARACTERS]
+        return message if isinstance(error, NameError) else template(message)
     except Exception:  # the subject's `__str__` may raise; see `from_exception`
         return "?"

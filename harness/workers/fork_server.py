@@ -87,7 +87,7 @@ class Prepared:
                 if fd in self._forks or not self._takes:
                     poller.unregister(fd)
                     if fd in self._forks:
-                        self._mourn(fd)
+                        self._reap(fd)
                     continue
                 request, fds, _, _ = socket.recv_fds(self._control, MOST_BYTES, 3)
                 if not request:
@@ -106,8 +106,8 @@ class Prepared:
         number = request["number"]
         if "again" in request:
             job = self._jobs[number]
-            told = json.loads(pathlib.Path(request["again"]).read_text(encoding="utf-8"))
-            changes = {name: _frozen(value) for name, value in told.items()}
+            fields = json.loads(pathlib.Path(request["again"]).read_text(encoding="utf-8"))
+            changes = {name: _frozen(value) for name, value in fields.items()}
             job.spec = dataclasses.replace(job.spec, **changes)
         else:
             job = self._jobs[number] = _job(request, fds)
@@ -133,7 +133,7 @@ class Prepared:
     def _fork(self, number: int, job: _Job) -> int | None:
         if threading.active_count() > 1:
             if self._takes:
-                self._send_away()
+                self._stop_accepting()
             if not self._forks:
                 _work(job)
             del self._jobs[number]
@@ -141,13 +141,13 @@ class Prepared:
             return None
         pid = os.fork()
         if pid == 0:
-            self._become(job)
+            self._become_worker(job)
         job.pid = pid
         fd = descriptors.of_process(pid)
         self._forks[fd] = number
         return fd
 
-    def _send_away(self) -> None:
+    def _stop_accepting(self) -> None:
         """Stop accepting requests, and answer those that are already queued with `Apart`."""
         self._takes = False
         self._control.shutdown(socket.SHUT_RD)  # queued requests can still be read
@@ -155,11 +155,11 @@ class Prepared:
             request, fds, _, _ = socket.recv_fds(self._control, MOST_BYTES, 3)
             if not request:
                 return
-            told = json.loads(request)
-            job = self._jobs.pop(told["number"]) if "again" in told else _job(told, fds)
+            fields = json.loads(request)
+            job = self._jobs.pop(fields["number"]) if "again" in fields else _job(fields, fds)
             job.send_away()
 
-    def _become(self, job: _Job) -> None:
+    def _become_worker(self, job: _Job) -> None:
         """In a new fork, close everything that belongs to other jobs, and run this job's worker."""
         os.setpgid(0, 0)
         limits.die_with_parent()
@@ -172,7 +172,7 @@ class Prepared:
         job.write_to_log()
         _work(job)
 
-    def _mourn(self, fd: int) -> None:
+    def _reap(self, fd: int) -> None:
         """Reap a fork that has exited and report its exit code.
 
         After a process crash, the job can continue in a new fork.

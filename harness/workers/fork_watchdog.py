@@ -54,7 +54,7 @@ class Vigil:
         self._busy = 0
         self._began_s = 0.0
         self._looks = 0
-        self._asked: list[signal.Signals] = []
+        self._signals_sent: list[signal.Signals] = []
 
     def wait(self) -> tuple[int, bool]:
         """Wait for the fork.
@@ -71,7 +71,7 @@ class Vigil:
         finally:
             os.close(fd)
         _, status = os.waitpid(self._pid, 0)
-        return os.waitstatus_to_exitcode(status), signal.SIGABRT in self._asked
+        return os.waitstatus_to_exitcode(status), signal.SIGABRT in self._signals_sent
 
     def _look(self) -> None:
         with contextlib.suppress(OSError, IndexError):  # the fork may have exited meanwhile
@@ -84,19 +84,19 @@ class Vigil:
                 return
             self._looks = self._looks + 1 if state in "SD" else 0
             if used_s - self._began_s > self._limit_s + BEYOND_S:
-                self._ask(signal.SIGABRT)
+                self._signal(signal.SIGABRT)
                 self._began_s = used_s  # it gets the same time again before it is killed
             elif self._looks >= self._most_asleep:
-                self._ask(signal.SIGUSR1)
+                self._signal(signal.SIGUSR1)
                 self._looks = 0
 
-    def _ask(self, kindly: signal.Signals) -> None:
+    def _signal(self, mildest: signal.Signals) -> None:
         """Send the fork a signal, escalating from SIGUSR1 over SIGABRT to SIGKILL with each
         call."""
         steps = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
-        last = steps.index(self._asked[-1]) + 1 if self._asked else 0
-        self._asked.append(steps[min(max(last, steps.index(kindly)), 2)])
-        os.kill(self._pid, self._asked[-1])
+        last = steps.index(self._signals_sent[-1]) + 1 if self._signals_sent else 0
+        self._signals_sent.append(steps[min(max(last, steps.index(mildest)), 2)])
+        os.kill(self._pid, self._signals_sent[-1])
 
     def _state(self) -> tuple[str, float]:
         """Return the fork's state, as the letter that `ps` shows, and the CPU seconds that it has

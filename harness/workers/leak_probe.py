@@ -68,7 +68,7 @@ class Probe:
         self._executions = 0
         self._meter = resource_usage.Meter()
         self._base = self._meter.read()
-        self._room = resource_usage.room(self._base, loaded.check.memory_mib << 20)
+        self._headroom = resource_usage.room(self._base, loaded.check.memory_mib << 20)
         self._threads = self._base.threads
 
     def run(self, data: bytes) -> Leak | None:
@@ -169,16 +169,18 @@ class Probe:
                 self.execute(data)
             now = self._meter.read()
             if now.threads > self._threads:
-                self._make_room_for_threads(now, before)
+                self._exclude_thread_stacks(now, before)
             if self._full(now) and (name := self._full_after_cleanup()):
                 return name
             # Measuring costs as much as a quick execution, so it is rare while little changes.
             change = now.since(before)
             is_calm = change.threads <= 0 and change.descriptors <= 0
-            batch = min(2 * batch, 16) if is_calm and 64 * change.memory < self._room.memory else 1
+            batch = (
+                min(2 * batch, 16) if is_calm and 64 * change.memory < self._headroom.memory else 1
+            )
         return None
 
-    def _make_room_for_threads(self, now: Usage, before: Usage) -> None:
+    def _exclude_thread_stacks(self, now: Usage, before: Usage) -> None:
         """Exclude the stacks of new threads from memory growth, so that a bounded pool is not a
         leak.
         """
@@ -187,8 +189,8 @@ class Probe:
         self._limit_memory()
 
     def _full(self, now: Usage, share: float = FULL) -> str | None:
-        amounts = zip(Usage._fields, now.since(self._base), self._room, strict=True)
-        return next((name for name, grown, room in amounts if grown >= share * room), None)
+        amounts = zip(Usage._fields, now.since(self._base), self._headroom, strict=True)
+        return next((name for name, grown, headroom in amounts if grown >= share * headroom), None)
 
     def _full_after_cleanup(self) -> str | None:
         gc.collect()

@@ -51,7 +51,7 @@ class LeakWatch:
         self._spare = os.open(os.devnull, os.O_RDONLY)
         """A reserved descriptor, which is closed when the report needs a free one."""
         self._samples: list[tuple[int, Usage]] = []
-        self._room = Usage(0, 0, 0)
+        self._headroom = Usage(0, 0, 0)
         self._executions = self._failures = 0
         self._has_suspected = False
         self._latest = collections.deque[bytes](maxlen=RECENT)
@@ -88,7 +88,7 @@ class LeakWatch:
         now, executions = self._meter.read(), self._count()
         if not self._samples:
             limit = resource.getrlimit(resource.RLIMIT_AS)[0]
-            self._room = resource_usage.room(now, limit - now.memory if limit >= 0 else 1 << 62)
+            self._headroom = resource_usage.room(now, limit - now.memory if limit >= 0 else 1 << 62)
         elif self._used_up(now, FULL):
             self._leave_if_growing(FULL, failed=False)
         if not self._samples or executions >= 2 * self._samples[-1][0]:
@@ -107,7 +107,7 @@ class LeakWatch:
         grown = now.since(self._samples[0][1])
         names = (
             name
-            for name, a, b in zip(Usage._fields, grown, self._room, strict=True)
+            for name, a, b in zip(Usage._fields, grown, self._headroom, strict=True)
             if a >= share * b
         )
         name = next(names, None)

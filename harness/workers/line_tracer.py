@@ -77,16 +77,16 @@ def main(arguments: list[str]) -> int:
         tracer.start()
     try:
         loaded = load_job(spec, instrumented=False, on_project=trace_project)
-        said: dict[str, object] = {"inputs": _run(spec, loaded)}
+        result: dict[str, object] = {"inputs": _run(spec, loaded)}
     except FarmError as error:
-        said = {"refused": str(error), "exit_code": error.exit_code}
+        result = {"refused": str(error), "exit_code": error.exit_code}
     else:
         tracer.stop()
         tracer.save()
         if loaded.suite is not None:
             _save_project(tracer, loaded.suite, arguments[1])
     # The code under test may have printed half a line, or may print more when it ends.
-    pathlib.Path(spec.folder, ANSWER).write_text(json.dumps(said), encoding="utf-8")
+    pathlib.Path(spec.folder, ANSWER).write_text(json.dumps(result), encoding="utf-8")
     return 0
 
 

@@ -43,7 +43,7 @@ class Tells(Protocol):
     def run(self, stored: bytes, subject: object, /) -> None:
         """Run one test case, and let the test's exceptions propagate."""
 
-    def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
+    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run one test case, and pass the callback a line for each thing that the test does."""
 
 

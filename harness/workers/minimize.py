@@ -157,13 +157,13 @@ class Warden:
         follows.
         """
         limits.limit_memory(self._memory_mib)
-        _silence()
+        _discard_output()
         probe = self._probe()
         while batch is not None and batch.order == TRY:
-            for place, value in enumerate(
+            for offset, value in enumerate(
                 (batch.order, batch.until, batch.count, batch.size_bytes, batch.number)
             ):
-                self._shared[8 + place] = value
+                self._shared[8 + offset] = value
             found, count = self._run(probe, batch, start)
             self._answer(batch, found, count)
             batch, start = self._receive(), 0
@@ -182,7 +182,7 @@ class Warden:
             mark = probe(data)
             shared[BUSY] = 0
             if mark is not None and mark != wanted:
-                self._mention(batch, index, mark, len(data))
+                self._report_other(batch, index, mark, len(data))
             if (mark == wanted) == until:
                 return index, index + 1
         return None, index + 1
@@ -191,13 +191,13 @@ class Warden:
         """Return the verdict on the candidate that the tester was running when it died."""
         data = batch.one(index)
         mark, failure = self._of_death(code, hung)
-        if failure.kind == "death" and self._want.fingerprint in (mark, self._refused(failure)):
+        if failure.kind == "death" and self._want.fingerprint in (mark, self._memory_mark(failure)):
             # Our memory limit may have caused the death. Check that with a second run, as the
             # confirmation of a crash does.
             return self._apart(batch, index, data)
         if mark == self._want.fingerprint:
             return WANTED
-        self._mention(batch, index, mark, len(data))
+        self._report_other(batch, index, mark, len(data))
         return OTHER
 
     # One clean process per candidate
@@ -221,10 +221,10 @@ class Warden:
         if failure.kind == "death":
             again, hung = self._run_apart(batch, index, data, limited=False)
             if again != code or hung or self._shared[LEAVING]:
-                mark = self._refused(failure)
+                mark = self._memory_mark(failure)
         if mark == self._want.fingerprint:
             return WANTED
-        self._mention(batch, index, mark, len(data))
+        self._report_other(batch, index, mark, len(data))
         return OTHER
 
     def _run_apart(
@@ -238,7 +238,7 @@ class Warden:
         def run() -> None:
             if limited:
                 limits.limit_memory(self._memory_mib)
-            _silence()
+            _discard_output()
             probe = self._probe()
             self._shared[BUSY] = 1
             mark = probe(data)
@@ -247,7 +247,7 @@ class Warden:
             if mark == self._want.fingerprint:
                 verdict = WANTED
             elif mark is not None and limited:
-                self._mention(batch, index, mark, len(data))
+                self._report_other(batch, index, mark, len(data))
             self._shared[VERDICT] = verdict
             self._shared[LEAVING] = 1
 
@@ -340,14 +340,14 @@ class Warden:
             failure = as_hang(failure)
         return self._mark(failure), failure
 
-    def _refused(self, failure: Failure) -> str:
+    def _memory_mark(self, failure: Failure) -> str:
         """Return the name of a process crash that happens only under the memory limit."""
         return self._mark(Failure("memory", failure.type, frames=failure.frames))
 
     def _mark(self, failure: Failure) -> str:
         return self._want.name_of(failure, self._own)
 
-    def _mention(self, batch: Batch, index: int, mark: str, size: int) -> None:
+    def _report_other(self, batch: Batch, index: int, mark: str, size: int) -> None:
         """Report a different crash if it is new to this process, or if its input is at most half as
         large as before.
         """
@@ -360,7 +360,7 @@ class Warden:
         return bool(self._cancelled[0] > batch.number)
 
 
-def _silence() -> None:
+def _discard_output() -> None:
     """Discard stdout and stderr, so that output from many thousands of candidates cannot fill the
     disk.
     """

@@ -147,15 +147,15 @@ def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes,
     written to the same folder includes spare steps.
     """
 
-    def write(said: object, program: TextIO) -> None:
-        if isinstance(said, outlines.Outline):
-            outlines.write(path.parent, said, spare=spare)
+    def write(item: object, program: TextIO) -> None:
+        if isinstance(item, outlines.Outline):
+            outlines.write(path.parent, item, spare=spare)
         else:
-            print(said, file=program)
+            print(item, file=program)
 
     def run(data: bytes, _subject: object) -> None:
         with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
-            case.tell(data, lambda said: write(said, program))
+            case.tell(data, lambda item: write(item, program))
 
     return run
 

@@ -67,9 +67,9 @@ def settle(before: set[threading.Thread]) -> None:
         raise_first()
 
 
-def _of_thread(told: threading.ExceptHookArgs) -> None:
-    if told.exc_value is not None and not isinstance(told.exc_value, SystemExit):
-        noted.append(told.exc_value)
+def _of_thread(arguments: threading.ExceptHookArgs) -> None:
+    if arguments.exc_value is not None and not isinstance(arguments.exc_value, SystemExit):
+        noted.append(arguments.exc_value)
 
 
 def _of_task(_loop: object, context: dict[str, Any]) -> None:

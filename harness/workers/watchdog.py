@@ -126,8 +126,8 @@ class Watch:
             self._paths.clear()
             self._raised += 1
             self._patience.interrupt(list(self._calls(frame)))
-            said = f"no end after {self._timeout_s:g} s of CPU time"
-            raise Hang(f"{said}{ENDLESS_IN}{self._known[path]}")
+            message = f"no end after {self._timeout_s:g} s of CPU time"
+            raise Hang(f"{message}{ENDLESS_IN}{self._known[path]}")
 
     def _force(self, _number: int, frame: FrameType | None) -> None:
         if self._raised < SWALLOWED and self._under_test(frame):

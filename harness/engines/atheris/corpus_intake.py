@@ -48,7 +48,7 @@ class Intake:
         The average excludes the slowest input, because a check may occasionally measure an
         execution, which can take as long as a thousand others.
         """
-        self._latest_s = self._dearest_s = 0.0
+        self._latest_s = self._slowest_s = 0.0
         self._judged = 0
         self._reached = self._reached_failing = 0
         self._given: collections.deque[tuple[float, pathlib.Path]] = collections.deque()
@@ -98,9 +98,9 @@ class Intake:
         if self._first:
             self._judged += 1
             now_s = time.process_time()
-            self._dearest_s = max(self._dearest_s, now_s - self._latest_s)
+            self._slowest_s = max(self._slowest_s, now_s - self._latest_s)
             self._latest_s = now_s
-            self._cost_s = (now_s - self._began_s - self._dearest_s) / self._judged
+            self._cost_s = (now_s - self._began_s - self._slowest_s) / self._judged
         return verdict == NEEDED
 
     def give(self, item: Item, cost_s: float | None = None) -> None:
@@ -111,7 +111,7 @@ class Intake:
         path = self._folder / item.name
         path.write_bytes(item.data)
         self._given.append((time.process_time(), path))
-        if not item.is_news:  # libFuzzer already has most recent finds, and skips those
+        if not item.is_recent:  # libFuzzer already has most recent finds, and skips those
             self.backlog.owe(self._cost_s if cost_s is None else cost_s)
 
     def tidy(self) -> None:
@@ -137,6 +137,6 @@ def seed_inputs(scratch: str, folder: str, names: Collection[str]) -> list[str]:
     if not names:
         return []
     folder = f"/proc/self/fd/{os.open(folder, os.O_RDONLY)}"
-    told = pathlib.Path(scratch) / "first.txt"
-    told.write_text(",".join(f"{folder}/{name}" for name in names), encoding="ascii")
-    return [f"-seed_inputs=@{told}"]
+    listing = pathlib.Path(scratch) / "first.txt"
+    listing.write_text(",".join(f"{folder}/{name}" for name in names), encoding="ascii")
+    return [f"-seed_inputs=@{listing}"]

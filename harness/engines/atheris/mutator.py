@@ -12,8 +12,8 @@ from fuzzfarm.harness.workers.loading import Mutate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
 
-TWISTED: Final = 6
-"""The rarity of text mutations: one call in `ways * TWISTED` applies one."""
+TEXT_MUTATION_EVERY: Final = 6
+"""The rarity of text mutations: one call in `ways * TEXT_MUTATION_EVERY` applies one."""
 LATE_WORD: Final = 13
 """The rarity of words from late imports: one call in this many inserts one.
 
@@ -73,7 +73,7 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
             rng.seed(seed)
             return _with_word(data, rng.choice(late), rng)[:max_size]
         way = seed % ways
-        if seed % (ways * TWISTED) == 1:
+        if seed % (ways * TEXT_MUTATION_EVERY) == 1:
             rng.seed(seed)
             if (made := text_mutations.twisted(draw, data, max_size)) != data and made:
                 return made

@@ -105,17 +105,17 @@ class Engine:
         usual, subject, keep = self._run, self._loaded.adapter, self._keep
         remember = self._recent.append
         clear, write = branch_counts.clear, branch_counts.write
-        milestone, turn = self._milestone, 1
+        milestone, next_milestone = self._milestone, 1
         run = usual
         executions = 0
 
         def execute(data: bytes) -> None:
-            nonlocal executions, turn
+            nonlocal executions, next_milestone
             size = len(data)
             memory[start : start + size] = data
             executions += 1
-            if executions == turn:
-                turn = milestone(executions)
+            if executions == next_milestone:
+                next_milestone = milestone(executions)
             header[0], header[1] = size + 1, executions
             remember(data)
             clear()

@@ -83,7 +83,7 @@ class Case:
         """Run the test case that these choices describe."""
         self._once(ConjectureData.for_choices(choices))
 
-    def narrate(self, choices: Sequence[Any], say: Callable[[object], None]) -> None:
+    def narrate(self, choices: Sequence[Any], emit: Callable[[object], None]) -> None:
         """Run the test case for these choices, and pass its arguments or steps to the callback as
         lines.
 
@@ -92,14 +92,14 @@ class Case:
         data = ConjectureData.for_choices(choices)
         outliner = Outliner(data)
         try:
-            with with_reporter(say):
+            with with_reporter(emit):
                 self._once(data, is_final=True, **self._printing)
         finally:
             # An error in building the outline must not hide the failure. The subject may have used
             # up the memory limit, and an interruption may have left Hypothesis's spans incomplete.
             with contextlib.suppress(MemoryError, AssertionError, IndexError):
                 others = spare_steps.steps(outliner.rules, lambda test: of_test(test).execute)
-                say(outliner.outline()._replace(spare=others))
+                emit(outliner.outline()._replace(spare=others))
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that is serialized in `stored`.
@@ -110,11 +110,11 @@ class Case:
         if choices is not None:
             self.replay(choices)
 
-    def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
+    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
         choices = choices_from_bytes(stored)
         if choices is not None:
-            self.narrate(choices, say)
+            self.narrate(choices, emit)
 
     def _once(self, data: ConjectureData, **terms: bool) -> Status:
         try:

@@ -156,7 +156,7 @@ class Explorer:
         execution.
         """
         apart = self._feedback.apart
-        return any(apart.get(place) for place in entry.reached)
+        return any(apart.get(site) for site in entry.reached)
 
     def attempt(self, tokens: Sequence[Token]) -> ConjectureData | None:
         """Run a test case from these tokens, drawing missing choices randomly.

@@ -143,9 +143,9 @@ class Feedback:
         It is a closure for speed, because it runs at every comparison.
         """
         note, known, closest = self.operands.append, self.operands, self.apart
-        operators, turns = string_hooks.OPERATORS, itertools.cycle(range(_SELDOM))
+        operators, ticks = string_hooks.OPERATORS, itertools.cycle(range(_SELDOM))
 
-        def compare(left: Any, right: Any, which: int, place: int, _constant: bool) -> Any:
+        def compare(left: Any, right: Any, which: int, site: int, _constant: bool) -> Any:
             result = operators[which](left, right)
             kind = type(left)
             if kind is not type(right) or kind not in _MEASURED:
@@ -154,7 +154,7 @@ class Feedback:
                 if self._may_stop:
                     self._may_stop = False
                     self._compares.tell(False)
-                if next(turns):
+                if next(ticks):
                     return result
             if left == right:
                 apart = 0
@@ -167,12 +167,12 @@ class Feedback:
             if which not in _EQUALITY:
                 # Both results are goals. This one is now reached, so record the distance to the
                 # other.
-                closest[~place if result else place] = 0
-                place = place if result else ~place
-                if closest.get(place, _FAR) > apart + 1:
-                    closest[place] = apart + 1
-            elif apart < closest.get(place, _FAR):
-                closest[place] = apart
+                closest[~site if result else site] = 0
+                site = site if result else ~site
+                if closest.get(site, _FAR) > apart + 1:
+                    closest[site] = apart + 1
+            elif apart < closest.get(site, _FAR):
+                closest[site] = apart
             if apart and len(known) < _OPERANDS:
                 note((left, right))
             return result
@@ -202,10 +202,10 @@ class Feedback:
         It records the string that would have matched as the other operand.
         """
         note, known, closest = self.operands.append, self.operands, self.apart
-        took, turns = self.trail.append, itertools.cycle(range(_SELDOM))
+        took, ticks = self.trail.append, itertools.cycle(range(_SELDOM))
 
-        def asks(method: Callable[..., Any], place: int, *given: Any) -> Any:
-            if len(known) == _OPERANDS and next(turns):
+        def asks(method: Callable[..., Any], site: int, *given: Any) -> Any:
+            if len(known) == _OPERANDS and next(ticks):
                 return method(*given)
             text = getattr(method, "__self__", None)
             if type(text) in _TEXTS:
@@ -214,10 +214,10 @@ class Feedback:
                     apart = _differing(there, wanted)
                     if len(known) < _OPERANDS:
                         note((there, wanted))
-                if apart < closest.get(place, _FAR):
-                    closest[place] = apart
+                if apart < closest.get(site, _FAR):
+                    closest[site] = apart
                 if not apart and method.__name__ in string_hooks.SEEKS:
-                    took(place)  # a successful search seldom leads to a branch of its own
+                    took(site)  # a successful search seldom leads to a branch of its own
             return method(*given)
 
         return asks

@@ -123,8 +123,8 @@ class Mutator:
                 if lengths and rng.random() < _LENGTH:
                     found = lengths
             if found:
-                place, value = rng.choice(found)
-                tokens[place] = value
+                index, value = rng.choice(found)
+                tokens[index] = value
                 return tokens
         return None
 
@@ -143,23 +143,23 @@ class Mutator:
 
     def _values(self, entry: Entry, tokens: list[Token]) -> list[Token]:
         for _ in range(1 + int(self._rng.expovariate(1.0))):
-            place = self._rng.choice(entry.tree.values)
-            node, value = entry.tree.nodes[place], tokens[place]
+            index = self._rng.choice(entry.tree.values)
+            node, value = entry.tree.nodes[index], tokens[index]
             if node is not None and isinstance(value, Value):
-                copied = self._copied(entry, place)
+                copied = self._copied(entry, index)
                 if copied is not None:
-                    tokens[place] = copied
+                    tokens[index] = copied
                 else:
-                    tokens[place] = self._change.changed(node, value, entry.operands)
+                    tokens[index] = self._change.changed(node, value, entry.operands)
         return tokens
 
-    def _copied(self, entry: Entry, place: int) -> Value | None:
+    def _copied(self, entry: Entry, index: int) -> Value | None:
         """Sometimes return another value of this test case with the same type and constraints, so
         that related steps share a key.
 
         Otherwise return None.
         """
-        node = entry.tree.nodes[place]
+        node = entry.tree.nodes[index]
         if self._rng.random() >= _COPIED or node is None or node.type == "boolean":
             return None
         alike = [
@@ -190,12 +190,12 @@ class Mutator:
         if not isinstance(text, str | bytes):
             return None
         other = rng.choice(self._pool.entries).tree
-        others = [other.tokens[place] for place in other.values]
+        others = [other.tokens[index] for index in other.values]
         alike: Any = [value for value in others if value and type(value) is type(text)]
         if not alike:
             return None
-        behind = rng.choice(alike)
-        tokens[at] = text[: gap(len(text), rng)] + behind[rng.randrange(len(behind)) :]
+        donor = rng.choice(alike)
+        tokens[at] = text[: gap(len(text), rng)] + donor[rng.randrange(len(donor)) :]
         return tokens
 
     # Operators on spans
@@ -288,9 +288,9 @@ class Mutator:
         frame = _around(entry, span) if self._rng.random() < 0.5 else self._frame(span.label)
         if frame is None:
             return None
-        before, behind = frame
+        before, after = frame
         times = 1 + int(self._rng.expovariate(0.5))
-        tokens[span.end : span.end] = behind * times
+        tokens[span.end : span.end] = after * times
         tokens[span.begin : span.begin] = before * times
         return tokens
 

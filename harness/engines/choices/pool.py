@@ -91,7 +91,9 @@ class Pool:
         self._weights: list[float] = []
         """The cumulative weights of the entries in `_weighed`."""
         self._picks = 0
-        self._places: dict[int, list[tuple[Entry, int, int]]] = collections.defaultdict(list)
+        self._spans_by_label: dict[int, list[tuple[Entry, int, int]]] = collections.defaultdict(
+            list
+        )
         self._gone = 0
         """The number of removed entries whose spans are still in the span index."""
         self.entries: list[Entry] = []
@@ -180,7 +182,7 @@ class Pool:
         self._weights.append(weight + (self._weights[-1] if self._weights else 0.0))
         self._picks = min(self._picks, _SOON)
         self._gone += len(gone)
-        self._place(entry)
+        self._index_spans(entry)
         return gone
 
     def pick(self) -> Entry:
@@ -212,11 +214,11 @@ class Pool:
         """Return the spans with this label in all entries, as (entry, begin, end)."""
         if self._gone > len(self.entries):
             self._gone = 0
-            self._places.clear()
+            self._spans_by_label.clear()
             for entry in self.entries:
-                self._place(entry)
-        return self._places.get(label, [])
+                self._index_spans(entry)
+        return self._spans_by_label.get(label, [])
 
-    def _place(self, entry: Entry) -> None:
+    def _index_spans(self, entry: Entry) -> None:
         for span in entry.tree.spans:
-            self._places[span.label].append((entry, span.begin, span.end))
+            self._spans_by_label[span.label].append((entry, span.begin, span.end))

@@ -24,7 +24,7 @@ def reproduce_failure(choices: Sequence[Any]) -> str:
 
 
 @contextlib.contextmanager
-def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
+def examples(state: Any, emit: Callable[[object], None]) -> Iterator[None]:
     """Within this context, pass each test case's `@example` line to the callback before the test
     runs.
 
@@ -40,7 +40,7 @@ def examples(state: Any, say: Callable[[object], None]) -> Iterator[None]:
             bound = inspect.signature(test).bind(*arguments, **named).arguments
             shown = ", ".join(f"{name}={nicerepr(bound[name])}" for name in given if name in bound)
             if shown and len(shown) <= LONGEST and _is_python(f"example({shown})"):
-                say(f"@example({shown})")
+                emit(f"@example({shown})")
         return test(*arguments, **named)
 
     if not state.print_given_args:  # a state machine prints its steps instead

@@ -187,9 +187,9 @@ def _is_wide(constraints: Any) -> bool:
 
 def _likeness(kind: type, constraints: Any) -> Hashable:
     """Return a key that is equal for choices whose values are interchangeable."""
-    told = constraints.get
-    bounds = (told("min_value"), told("max_value"), told("min_size"), told("max_size"))
-    return (kind, id(told("intervals")), bounds)
+    get = constraints.get
+    bounds = (get("min_value"), get("max_value"), get("min_size"), get("max_size"))
+    return (kind, id(get("intervals")), bounds)
 
 
 @functools.lru_cache(1 << 12, typed=True)
@@ -216,10 +216,10 @@ class Recorder(DataObserver):
 
     def note(self, value: Any) -> None:
         """Append one choice to the file, unless the file is full."""
-        told = _number(value) if isinstance(value, int) else choices_to_bytes((value,))
-        end = self._at + len(told)
+        encoded = _number(value) if isinstance(value, int) else choices_to_bytes((value,))
+        end = self._at + len(encoded)
         if end <= len(self._memory):
-            self._memory[self._at : end] = told
+            self._memory[self._at : end] = encoded
             self._at = end
             self._header[0] = end - last_input.HEADER_BYTES + 1
 

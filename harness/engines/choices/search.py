@@ -57,7 +57,7 @@ class Surroundings:
     """Whether the worker was asked to stop, so that slow work must be abandoned."""
     steady: bool = False
     """Whether the run is deterministic, and measures time by counting executions."""
-    hunts: bool = False
+    is_time_limited: bool = False
     """Whether finding failures takes priority over shrinking them.
 
     A time-limited run may have only seconds for a check with many bugs.
@@ -108,8 +108,8 @@ class Search:
         """The failures waiting to be shrunk: fingerprint, test case, and seconds for the next
         attempt.
         """
-        self._first_s = FIRST_SHRINK_S if around.hunts else SHRINK_S
-        self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.hunts else -SHRINK_S
+        self._first_s = FIRST_SHRINK_S if around.is_time_limited else SHRINK_S
+        self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
         self.marks: set[str] = set()
         """The fingerprints of this test's failures."""
@@ -181,13 +181,13 @@ class Search:
         if self._around.keeper.is_blocked(error):
             return
         try:
-            told = cases.stored(data)
-            self._around.keeper.keep(error, self._form(told))
+            encoded = cases.stored(data)
+            self._around.keeper.keep(error, self._form(encoded))
             mark = self._around.keeper.mark_of(error)
             if mark not in self.marks:  # new to this test, though the worker may know it
                 self.marks.add(mark)
-                self._failing.append((mark, told, self._first_s))
-                self._smaller(told)
+                self._failing.append((mark, encoded, self._first_s))
+                self._smaller(encoded)
         except BaseException:  # our own bug must not look like a bug of the subject
             self._around.channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)

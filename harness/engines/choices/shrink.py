@@ -84,10 +84,10 @@ def shrink(
         except BaseException as error:  # every exception from the test is a finding
             if keeper.mark_of(error) != mark:
                 return
-            told = stored(case)
-            keeper.keep(error, told)
-            if (len(told), told) < (len(best), best):
-                best = told
+            encoded = stored(case)
+            keeper.keep(error, encoded)
+            if (len(encoded), encoded) < (len(best), best):
+                best = encoded
             origin = origin or InterestingOrigin.from_exception(error)
         case.mark_interesting(origin)
 

@@ -24,7 +24,7 @@ MOST_VALUES: Final = 60
 MOST_OF_ONE: Final = 20
 """The number of distinct values above which a location counts as data and stops yielding
 features."""
-MOST_PLACES: Final = 200
+MAX_PATHS: Final = 200
 _ITEMS: Final = 4
 """The number of items, counted from the end, that are inspected in a container."""
 _SHORT: Final = 16
@@ -69,7 +69,7 @@ class States:
     def _counts(self, fact: Fact) -> bool:
         values = self._values.get(fact.place)
         if values is None:
-            if len(self._values) == MOST_PLACES:
+            if len(self._values) == MAX_PATHS:
                 return False
             values = self._values[fact.place] = set()
         if len(values) <= MOST_OF_ONE:
@@ -89,17 +89,17 @@ def facts_of(machine: object) -> list[Fact]:
     left = MOST_VALUES
     for depth in range(DEEPEST):
         deeper: list[tuple[str, Any]] = []
-        for place, value in level[:left]:
+        for path, value in level[:left]:
             small = _small(value)
             if small is not None:
-                found.append(Fact(place, small))
+                found.append(Fact(path, small))
                 continue
             kind = type(value)
             if kind in _CONTAINERS:
-                found.append(Fact(place, ("length", _near(len(value)))))
+                found.append(Fact(path, ("length", _near(len(value)))))
             if depth + 1 < DEEPEST and kind not in _OPAQUE and id(value) not in seen:
                 seen.add(id(value))
-                deeper += [(f"{place}.{name}", part) for name, part in _parts(value, kind)]
+                deeper += [(f"{path}.{name}", part) for name, part in _parts(value, kind)]
         left -= len(level)
         if left <= 0:
             break
@@ -135,10 +135,10 @@ def _parts(value: Any, kind: type) -> list[tuple[str, Any]]:
     if kind in _MAPPINGS:
         return [(_name(key), value[key]) for key in list(value)[-_ITEMS:]]
     if kind in _SEQUENCES:
-        return [(str(place), item) for place, item in enumerate(list(value)[-_ITEMS:])]
+        return [(str(index), item) for index, item in enumerate(list(value)[-_ITEMS:])]
     if kind in _SETS:
-        told = sorted(repr(item) for item in value if _small(item) is not None)
-        return [("item", text) for text in told[-_ITEMS:]]
+        texts = sorted(repr(item) for item in value if _small(item) is not None)
+        return [("item", text) for text in texts[-_ITEMS:]]
     return _attributes(value)
 
 

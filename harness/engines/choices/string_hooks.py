@@ -58,12 +58,12 @@ def contains(item: Any, container: Any) -> bool:
     return item in container
 
 
-def asks(method: Callable[..., Any], _place: int, *given: Any) -> Any:
+def asks(method: Callable[..., Any], _site: int, *given: Any) -> Any:
     """Call a method such as `text.startswith` and return its result. This is the default hook."""
     return method(*given)
 
 
-def compares(left: Any, right: Any, which: int, _place: int, _constant: bool) -> Any:
+def compares(left: Any, right: Any, which: int, _site: int, _constant: bool) -> Any:
     """Return the result of a comparison such as `left < right`. This is the default hook."""
     return OPERATORS[which](left, right)
 
@@ -108,7 +108,7 @@ class _Rewriter(ast.NodeTransformer):
                 ast.Constant(_SIGNS.index(type(node.ops[0])) << _FLAG_BITS), node
             )
             constant = ast.copy_location(ast.Constant(False), node)
-            given = [node.left, node.comparators[0], which, self._place(node), constant]
+            given = [node.left, node.comparators[0], which, self._site(node), constant]
             return self._call(node, _COMPARES, given)
         if not isinstance(node.ops[0], ast.In | ast.NotIn):
             return node
@@ -123,13 +123,13 @@ class _Rewriter(ast.NodeTransformer):
         asked = node.func
         if not isinstance(asked, ast.Attribute) or asked.attr not in _METHODS or node.keywords:
             return node
-        return self._call(node, _ASKS, [asked, self._place(node), *node.args])
+        return self._call(node, _ASKS, [asked, self._site(node), *node.args])
 
     def _call(self, node: ast.expr, name: str, given: list[ast.expr]) -> ast.Call:
         function = ast.copy_location(ast.Name(name, ast.Load()), node)
         return ast.copy_location(ast.Call(function, given, []), node)
 
-    def _place(self, node: ast.expr) -> ast.Constant:
+    def _site(self, node: ast.expr) -> ast.Constant:
         """Return a location number for a node that cannot collide with those of atheris, which
         start at 0.
         """

@@ -30,22 +30,22 @@ class OfSuite:
         """Run the test case that is serialized in `stored`. The test's exceptions propagate."""
         self._once(stored, lambda case, _state, choices: case.replay(choices))
 
-    def tell(self, stored: bytes, say: Callable[[object], None]) -> None:
+    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`.
 
         Pass the callback the decorators that reproduce it in plain Hypothesis, and its arguments or
         steps.
         """
 
-        say = unpatched(say)  # the callback writes a file while the test's patches are active
+        emit = unpatched(emit)  # the callback writes a file while the test's patches are active
 
         def narrate(case: Case, state: Any, choices: Sequence[Any]) -> None:
-            say(f"{test_of(stored)}")
+            emit(f"{test_of(stored)}")
             if label := label_of(stored):
-                say(f"# for the call of {label} in this test:")
-            say(printing.reproduce_failure(choices))
-            with printing.examples(state, say):
-                case.narrate(choices, say)
+                emit(f"# for the call of {label} in this test:")
+            emit(printing.reproduce_failure(choices))
+            with printing.examples(state, emit):
+                case.narrate(choices, emit)
 
         self._once(stored, narrate)
 

@@ -142,18 +142,18 @@ class SuiteEngine:
         for item in self._shelf.first():
             self._sort(item)
         for test in self._tests:
-            self._tell(test)
+            self._report_test(test)
         self._report_coverage(INITIAL)
         last, chosen = None, self._next(None)
         while chosen is not None and not self._around.stopping and not self._enough():
             after = self._next(chosen)
-            self._turn(chosen, after)
+            self._run_slice(chosen, after)
             for item in self._shelf.portion():
                 self._sort(item)
             last, chosen = chosen, self._next(None) if after is None or after.over else after
         ended = self._suite.close()
         if last is not None:
-            self._tell(self._keep(last, ended))
+            self._report_test(self._keep(last, ended))
         if last is not None and not any(test.has_tested for test in self._tests):
             self._channel.say(last.message()._replace(idle=True))  # the run must not pass
         if chosen is None:
@@ -188,7 +188,7 @@ class SuiteEngine:
         index = pick([test.account for test in self._tests], waiting)
         return now if index is None else self._tests[index]
 
-    def _turn(self, test: Tested, after: Tested | None) -> None:
+    def _run_slice(self, test: Tested, after: Tested | None) -> None:
         limit_s = min(FIRST_S * 2 ** min(test.turns, MOST_DOUBLINGS), LONGEST_S)
         features, began_s, real_s = test.features, self._now_s(), now_s()
 
@@ -219,7 +219,7 @@ class SuiteEngine:
         ran_s = max(self._now_s() - began_s, 1e-3)
         test.account = charge(test.account, ran_s, test.features - features, pull)
         self._take(test, ended, explored)
-        self._tell(test)
+        self._report_test(test)
         self._report_coverage(SEARCH)
 
     def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
@@ -288,7 +288,7 @@ class SuiteEngine:
         if test is not None:
             test.waiting.setdefault(label_of(item.data), []).append(item)
 
-    def _tell(self, test: Tested) -> None:
+    def _report_test(self, test: Tested) -> None:
         self._channel.say(test.message())
 
     def _report_coverage(self, origin: str) -> None:

@@ -94,7 +94,7 @@ def tree_of(data: ConjectureData) -> Tree:
             nodes.append(None)
     tokens += [CLOSE] * len(begun)
     nodes += [None] * len(begun)
-    values = [place for place, node in enumerate(nodes) if node is not None]
+    values = [index for index, node in enumerate(nodes) if node is not None]
     return Tree(tokens, nodes, _spans(tokens), values)
 
 
@@ -109,12 +109,12 @@ def _spans(tokens: list[Token]) -> list[Span]:
     """Return all spans except the outermost, which covers the whole test case."""
     begun: list[int] = []
     found: list[Span] = []
-    for place, token in enumerate(tokens):
+    for index, token in enumerate(tokens):
         if type(token) is Open:
-            begun.append(place)
+            begun.append(index)
         elif token is CLOSE:
             begin = begun.pop()
             opened = tokens[begin]
             if begun and type(opened) is Open:
-                found.append(Span(opened.label, begin, place + 1, begun[-1]))
+                found.append(Span(opened.label, begin, index + 1, begun[-1]))
     return found

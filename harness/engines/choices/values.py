@@ -21,7 +21,7 @@ _NUMBERS: Final = ("0", "1", "2", "10", "99", "100", "255", "256", "1000", "6553
 _NUMBER: Final = 0.25
 """The probability of inserting one of `_NUMBERS` instead of a word."""
 _DIGITS: Final = "0123456789"
-_LETTER: Final = 0.3
+_KNOWN_CHARACTER: Final = 0.3
 """The probability that a new character or byte is a digit or comes from the words of the code."""
 _ANEW: Final = 0.25
 """The probability that a value is redrawn. For strings and bytes it is a third of this."""
@@ -44,7 +44,7 @@ class Values:
         for word in words:
             self._words.setdefault(type(word), []).append(word)
         known: Any = self._words
-        self._letters = sorted({*_DIGITS, *"".join(known.get(str, ()))})
+        self._characters = sorted({*_DIGITS, *"".join(known.get(str, ()))})
         self._bytes = sorted({*_DIGITS.encode(), *b"".join(known.get(bytes, ()))})
 
     def changed(self, node: ChoiceNode, value: Value, operands: Sequence[Operands]) -> Value | None:
@@ -59,9 +59,9 @@ class Values:
         if known and (rng.random() < 0.5 or not isinstance(value, str | bytes)):
             return rng.choice(known)
         if known and isinstance(value, str | bytes):
-            place = gap(len(value), rng)
+            position = gap(len(value), rng)
             inserted: Any = rng.choice(known)
-            longer: Value = value[:place] + inserted + value[place:]
+            longer: Value = value[:position] + inserted + value[position:]
             return longer
         constraints: Any = node.constraints
         match value:
@@ -72,7 +72,7 @@ class Values:
             case str():
                 alphabet = constraints["intervals"]
                 items = [*value]
-                return "".join(_sequence(items, lambda: self._letter(alphabet), rng))
+                return "".join(_sequence(items, lambda: self._character(alphabet), rng))
             case _:
                 return bytes(_sequence([*value], self._byte, rng))
 
@@ -81,10 +81,10 @@ class Values:
         rng = self._rng
         numbers: Any = _NUMBERS if isinstance(text, str) else [one.encode() for one in _NUMBERS]
         words: Any = self._words.get(type(text)) or numbers
-        place = gap(len(text), rng)
+        position = gap(len(text), rng)
         count = 1 + int(rng.expovariate(1.0))
         some = [rng.choice(numbers if rng.random() < _NUMBER else words) for _ in range(count)]
-        return text[:place] + text[:0].join(some) + text[place:]
+        return text[:position] + text[:0].join(some) + text[position:]
 
     def _known(self, operands: Sequence[Operands], kind: type) -> list[Value]:
         """Return the comparison operands and a sample of the code's words that have this type."""
@@ -92,16 +92,16 @@ class Values:
         words = self._words.get(kind, [])
         return found + self._rng.sample(words, min(len(words), 8))
 
-    def _letter(self, alphabet: Any) -> str:
+    def _character(self, alphabet: Any) -> str:
         rng = self._rng
-        if rng.random() < _LETTER or not len(alphabet):
-            return str(rng.choice(self._letters))
+        if rng.random() < _KNOWN_CHARACTER or not len(alphabet):
+            return str(rng.choice(self._characters))
         few = min(len(alphabet), _COMMON) if rng.random() < 0.8 else len(alphabet)
         return str(alphabet.char_in_shrink_order(rng.randrange(few)))
 
     def _byte(self) -> int:
         rng = self._rng
-        if rng.random() < _LETTER:
+        if rng.random() < _KNOWN_CHARACTER:
             return int(rng.choice(self._bytes))
         return rng.randrange(16 if rng.random() < _SMALL else 256)
 
@@ -127,8 +127,8 @@ def replaced(value: Value, old: Value, new: Value, rng: random.Random) -> list[V
     part: Any = old
     whole: Any = value
     if not part:  # an empty operand means that the text ended too early or has a gap
-        place = gap(len(whole), rng)
-        return [whole[:place] + new + whole[place:]]
+        position = gap(len(whole), rng)
+        return [whole[:position] + new + whole[position:]]
     return [whole.replace(part, new, 1)] if part in whole else []
 
 

@@ -55,7 +55,7 @@ class Engine:
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         around = Surroundings(channel, self._keeper, feedback, memory, words(), steady=spec.steady)
-        around.hunts = spec.executions < 0
+        around.is_time_limited = spec.executions < 0
         self._used_s = around.clock(time.process_time)
         rng = random.Random(spec.seed)
         self._drawn: Drawn | None = None

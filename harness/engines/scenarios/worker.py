@@ -24,8 +24,8 @@ class Engine:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._scale = spec.scale
         self._channel = channel
-        told = loaded.check.scenarios
-        found = load(told, spec.job)(loaded.adapter) if isinstance(told, str) else told
+        declared = loaded.check.scenarios
+        found = load(declared, spec.job)(loaded.adapter) if isinstance(declared, str) else declared
         self._scenarios: tuple[str, ...] = found
         self._executions = Executions(spec, channel, loaded)
 
@@ -51,13 +51,13 @@ class Engine:
         began_s = time.monotonic()
         idle = False
         try:
-            told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+            result, failure = self._executions.run(f"{name} {self._scale:g}".encode())
         except machine_load.MachineBusyError as error:
             remarks.untested(machine_load.REASON)
-            told, failure, idle = error, "", True
+            result, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
-        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(told or ""), idle))
+        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle))
         self._executions.report()
 
 
