@@ -1,4 +1,4 @@
-"""Tells cheaply whether a failure came the same way as one whose fingerprint is known."""
+"""Computes a cheap key that shows whether a failure repeats one whose fingerprint is known."""
 
 from __future__ import annotations
 
@@ -6,17 +6,20 @@ from fuzzfarm.harness.failures.failure import quick_key
 from fuzzfarm.harness.failures.fingerprint import template
 
 MAX_PATHS = 10_000
-"""Ways to fail that one process knows the fingerprints of."""
+"""The maximum number of failure keys for which one process caches the fingerprint."""
 MAX_LINKS = 50
-"""Causes, contexts and members of one exception that are looked at."""
-MAX_SAID = 200
-"""Characters of a message that are looked at."""
+"""The maximum number of causes, contexts and group members of an exception that go into its key."""
+MAX_CHARACTERS = 200
+"""The maximum number of characters of a message that go into the key."""
 
 
 def path_of(error: BaseException) -> object:
-    """Equal only for failures of one fingerprint: where they come from, and what they say."""
+    """Return a key made of the error's code locations and message templates.
+
+    Two errors with equal keys have the same fingerprint.
+    """
     if error.__context__ is None and not isinstance(error, BaseExceptionGroup):
-        return quick_key(error), _said(error)
+        return quick_key(error), _message_template(error)
     keys: list[object] = []
     waiting: list[BaseException | None] = [error]
     seen: set[int] = set()
@@ -25,17 +28,19 @@ def path_of(error: BaseException) -> object:
         if link is None or id(link) in seen:
             continue
         seen.add(id(link))
-        keys.append((quick_key(link), _said(link)))
+        keys.append((quick_key(link), _message_template(link)))
         waiting += [link.__cause__, None if link.__suppress_context__ else link.__context__]
         if isinstance(link, BaseExceptionGroup):
             waiting += link.exceptions
     return tuple(keys)
 
 
-def _said(error: BaseException) -> str:
-    """What the message always says, which may tell two bugs of one function apart."""
+def _message_template(error: BaseException) -> str:
+    """Return the constant part of the error's message, which can distinguish two bugs in one
+    function.
+    """
     try:
-        said = str(error)[:MAX_SAID]
-        return said if isinstance(error, NameError) else template(said)
-    except Exception:  # the subject's own __str__ may fail, as `from_exception` notes too
+        message = str(error)[:MAX_CHARACTERS]
+        return message if isinstance(error, NameError) else template(message)
+    except Exception:  # the subject's `__str__` may raise; see `from_exception`
         return "?"
