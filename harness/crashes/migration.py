@@ -14,26 +14,27 @@ from fuzzfarm.harness.failures.fingerprint import coarser, title
 from fuzzfarm.targets.support.moved import current_name
 
 NAME = "fuzzfarm"
-"""The package that holds the rooms."""
+"""The package that contains the farm's top-level packages, such as `targets` and `harness`."""
 TYPES = {"harness.failure.Hang": "Hang", "targets.oracles.Violation": "Violation"}
-"""Classes of the farm's own, as they were called in failures → as they are."""
-_CHILD = re.compile(r"(?P<place>.+)/harness/children/(\w+/)*\w+\.py")
-"""File of whatever drove the subject."""
-_ROOMS = frozenset(("targets", "harness", "triage", "reports"))
+"""The current names of the farm's own exception classes, keyed by their names in older failures."""
+_CHILD = re.compile(r"(?P<root>.+)/harness/children/(\w+/)*\w+\.py")
+"""A pattern for the file of the child process that ran the subject in older versions."""
+_PACKAGES = frozenset(("targets", "harness", "triage", "reports"))
 
 
 def today(failure: Failure) -> Failure:
-    """The failure with the names that it would have if it happened now.
+    """Return an old failure with the module and class names that it would have now.
 
-    The farm's frames are known by where they lie: beside those of the child that drove the subject.
-    A project of the user's may have packages that are called like the rooms.
+    The farm's frames are recognized by their files, which are in the same tree as those of the
+    child process. Module names are not enough, because a user's project may also have a package
+    called `targets` or `harness`.
     """
-    places = {place for frame in _frames(failure) for place in _place_of_farm(frame)}
-    return _renamed(failure, tuple(places))
+    roots = {root for frame in _frames(failure) for root in _farm_root(frame)}
+    return _renamed(failure, tuple(roots))
 
 
 def today_modules(names: tuple[str, ...]) -> tuple[str, ...]:
-    """Prefixes of modules: those that the farm has by this name are below its package now."""
+    """Return module prefixes with `fuzzfarm.` added to those that name the farm's own modules."""
     return tuple(f"{NAME}.{name}" if _is_ours(name) else name for name in names)
 
 
@@ -54,20 +55,22 @@ def _frames(failure: Failure) -> Iterator[Frame]:
         yield from _frames(link)
 
 
-def _place_of_farm(frame: Frame) -> Iterator[str]:
-    """The folder that the rooms lay in, if this frame is of a child."""
+def _farm_root(frame: Frame) -> Iterator[str]:
+    """Yield the folder that contained the farm's packages, if this frame belongs to a child
+    process.
+    """
     found = _CHILD.fullmatch(frame.file)
     if found and (frame.module == "__main__" or frame.module.startswith("harness.children.")):
-        yield found["place"]
+        yield found["root"]
 
 
-def _renamed(failure: Failure, places: tuple[str, ...]) -> Failure:
+def _renamed(failure: Failure, roots: tuple[str, ...]) -> Failure:
     return dataclasses.replace(
         failure,
-        type=_type(failure.type) if places or failure.type in TYPES else failure.type,
-        frames=tuple(_frame(frame, places) for frame in failure.frames),
-        chain=tuple(_renamed(link, places) for link in failure.chain),
-        members=tuple(_renamed(link, places) for link in failure.members),
+        type=_type(failure.type) if roots or failure.type in TYPES else failure.type,
+        frames=tuple(_frame(frame, roots) for frame in failure.frames),
+        chain=tuple(_renamed(link, roots) for link in failure.chain),
+        members=tuple(_renamed(link, roots) for link in failure.members),
     )
 
 
@@ -75,17 +78,19 @@ def _type(name: str) -> str:
     return TYPES.get(name) or (f"{NAME}.{name}" if _is_ours(name.rpartition(".")[0]) else name)
 
 
-def _frame(frame: Frame, places: tuple[str, ...]) -> Frame:
+def _frame(frame: Frame, roots: tuple[str, ...]) -> Frame:
     inside = (
-        any(frame.file.startswith(f"{place}/{room}/") for place in places for room in _ROOMS)
-        and frame.module.partition(".")[0] in _ROOMS
+        any(frame.file.startswith(f"{root}/{package}/") for root in roots for package in _PACKAGES)
+        and frame.module.partition(".")[0] in _PACKAGES
     )
     return dataclasses.replace(frame, module=f"{NAME}.{frame.module}") if inside else frame
 
 
 def _is_ours(module: str) -> bool:
-    """Whether the farm has a module of this name, or had one below a package that it has."""
-    if module.partition(".")[0] not in _ROOMS or "." not in module:
+    """Return whether this is the old name of one of the farm's modules, without the `fuzzfarm.`
+    prefix.
+    """
+    if module.partition(".")[0] not in _PACKAGES or "." not in module:
         return False
     if module.startswith("harness.children."):
         return True

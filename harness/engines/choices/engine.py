@@ -1,4 +1,4 @@
-"""The records of the choices engine: one for single checks, and one for pytest suites."""
+"""The `Engine` records of the choices engine: one for single checks, and one for pytest suites."""
 
 from __future__ import annotations
 
@@ -20,13 +20,14 @@ _PACKAGE = "fuzzfarm.harness.engines.choices"
 WORKER = f"{_PACKAGE}.worker"
 SUITE_WORKER = f"{_PACKAGE}.suite_worker"
 COST = 10
-"""A Hypothesis test case takes about as long as this many executions of a byte check."""
+"""The number of executions of a byte check that take about as long as one Hypothesis test case."""
 TEAR_DOWN_S = 2.0
-"""Wall seconds that a worker has to tear down the fixtures of a suite."""
+"""The wall-clock seconds that a worker gets to tear down the fixtures of a suite."""
 
 
 def _rejects(selected: Selected) -> str:
-    return "" if selected.check.inputs(selected.subject).strategy else "it offers no strategy"
+    has_strategy = selected.check.inputs(selected.subject).strategy
+    return "" if has_strategy else "the check has no Hypothesis strategy"
 
 
 def _test_name(data: bytes) -> str | None:
@@ -45,7 +46,7 @@ ENGINE = Engine(
     capabilities=Capabilities(execution_cost=COST),
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
-    not_exportable="a test case of Hypothesis",
+    not_exportable="a Hypothesis test case",
 )
 
 PYTEST = Engine(
@@ -57,5 +58,5 @@ PYTEST = Engine(
     inputs=InputFormat("choices", _test_name),
     capabilities=Capabilities(tests_project=True, execution_cost=COST, stop_s=TEAR_DOWN_S),
     forking=Forking(SUITE_WORKER, f"{_PACKAGE}.loaders:load_suite"),
-    not_exportable="a test case of Hypothesis",
+    not_exportable="a Hypothesis test case",
 )

@@ -1,4 +1,4 @@
-"""The engine of suites: runs each scenario of a `Suite` check once, and says what came of it."""
+"""The worker that runs each scenario of a `Suite` check once and reports its result."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from fuzzfarm.targets.toolkit.references import load
 
 
 class Engine:
-    """A worker's state: the scenarios that are left."""
+    """The state of a worker that runs a list of scenarios."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         if not isinstance(loaded.check, Suite):
-            raise ValueError(f"{spec.job} is no check of this engine")
+            raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._scale = spec.scale
         self._channel = channel
-        told = loaded.check.scenarios
-        found = load(told, spec.job)(loaded.adapter) if isinstance(told, str) else told
+        declared = loaded.check.scenarios
+        found = load(declared, spec.job)(loaded.adapter) if isinstance(declared, str) else declared
         self._scenarios: tuple[str, ...] = found
         self._executions = Executions(spec, channel, loaded)
 
     def fuzz(self) -> None:
-        """Run all scenarios; does not return."""
-        # Before the worker reports that it is ready, or the first progress line would lack it.
+        """Run all scenarios and exit the process."""
+        # Do this before reporting readiness, so that the first progress line names the scenario.
         self._announce(0)
         self._executions.begin()
         for index, name in enumerate(self._scenarios):
@@ -47,17 +47,17 @@ class Engine:
             self._executions.report()
 
     def _run(self, name: str) -> None:
-        """Run one scenario, and say how it went."""
+        """Run one scenario and report its result."""
         began_s = time.monotonic()
         idle = False
         try:
-            told, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+            result, failure = self._executions.run(f"{name} {self._scale:g}".encode())
         except machine_load.MachineBusyError as error:
             remarks.untested(machine_load.REASON)
-            told, failure, idle = error, "", True
+            result, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
-        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(told or ""), idle))
+        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle))
         self._executions.report()
 
 
