@@ -118,7 +118,7 @@ def _names_counters(library: pathlib.Path) -> bool:
 
 def hear_landmarks() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
-    module = sys.modules.get(f"{BUILT_IN}.landmarks")
+    module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
     if module is None or not sys_monitoring.has_atheris():
         return
     import atheris
