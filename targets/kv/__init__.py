@@ -1,4 +1,4 @@
-"""Key-value servers: the farm's own, and whatever speaks the protocol of Redis."""
+"""Key-value servers that speak the Redis protocol, compared with Valkey and with a model."""
 
 from __future__ import annotations
 
@@ -45,7 +45,8 @@ TARGET = Target(
             package="fakeredis",
             instrument=("fakeredis",),
             requires=("fakeredis>=2", JUDGE),
-            # Clients of their time: later ones negotiate what these fakes do not know.
+            # Each release needs a redis-py of its time. Newer clients negotiate features that it
+            # lacks.
             pins={
                 "<2.26": ("redis<6",),
                 ">=2.26,<2.35": ("redis<7",),
@@ -73,7 +74,7 @@ TARGET = Target(
             grammar=f"{ME}.author:GRAMMAR",
             dictionary=None,
             rarely_blurred=True,
-            max_size_bytes=12_288,  # a list of more than one node fits
+            max_size_bytes=12_288,  # enough for a list that spans more than one node
             timeout_s=20.0,
             weight=5.0,
         ),

@@ -1,7 +1,7 @@
-"""The check `agree`: a server answers like the judge, and leaves the same behind.
+"""The `agree` check: a server sends the same replies and stores the same data as the oracle.
 
-A difference counts when it shows again each time: time passes differently for two servers, and a
-busy machine may hold up one of them.
+The oracle (`judge` in the code) is a private Valkey server. A difference counts only if it repeats
+on every replay, because the two servers run at different times and a busy machine may delay either.
 """
 
 from __future__ import annotations
@@ -31,15 +31,18 @@ from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 AGAIN: Final = 2
-"""Number of times that a difference has to show again."""
+"""The number of replays in which a difference must repeat."""
 FAMILIAR: Final = 3
-"""Number of dialogs that showed a difference again, after which a worker believes it at once."""
+"""The number of inputs that must confirm a difference before a worker stops replaying it."""
 RARELY: Final = 8
-"""One of so many short dialogs is played to a fake over its network."""
+"""One in this many short inputs is sent to an in-process subject over TCP instead."""
 NETWORK_SHARE: Final = 0.25
-"""Seconds that dialogs over that network may take for each second of all others."""
+"""The time that may be spent on inputs over TCP, as a share of the time for all other inputs."""
 ALONE: Final = 2
-"""Commands of the longest dialog in which a defect of every reply is told: it would hide others."""
+"""The maximum number of commands in an input for which a defect of every reply is reported.
+
+In longer inputs, such a defect would hide other bugs.
+"""
 CONTENTS: Final = {
     b"string": (b"GET",),
     b"list": (b"LRANGE", b"0", b"-1"),
@@ -48,31 +51,31 @@ CONTENTS: Final = {
     b"zset": (b"ZRANGE", b"0", b"-1", b"WITHSCORES"),
     b"stream": (b"XRANGE", b"-", b"+"),
 }
-"""Type of a key → the command that tells all that it holds."""
+"""The command that reads the whole value of a key, for each key type."""
 _LACKS: Final = (UNKNOWN, b"ERR unknown subcommand")
 _ANY_ORDER: Final = {b"hash": Terms(pairs=True), b"set": Terms(unordered=True)}
 LOOKED: Final = ("whether it exists", "its type", "its time to live", "its length")
 
 Contents = tuple[str, str, str]
-"""Type of a key, how its contents differ, and the details."""
+"""A difference in stored data: the key's type, the kind of difference, and the details."""
 Found = tuple[str, str]
-"""Name of a command, and what is wrong with it."""
+"""A difference at one step: the name of the command and the kind of difference."""
 SAME: Final[Found] = ("", "")
 EXCUSED: Final[Found] = ("", "excused")
 
 
 def check(data: bytes, pair: Pair) -> None:
-    """Violation when the subject does not do what the judge does, each time that it is tried."""
+    """Raise Violation if the subject repeatedly behaves differently from the oracle on `data`."""
     known: Mapping[str, Command] = {}
-    with watched(pair.judge, pair.subject):  # they are asked for what is known of them
+    with watched(pair.judge, pair.subject):  # the first call queries both servers
         known = repertoire.current().commands
-    if not known:  # the execution was counted as untested
+    if not known:  # the execution has been counted as untested
         return
     steps = [step for step in sendable(dialog.parse(data), known) if not _is_too_new(step)]
     said = [step for step in steps if isinstance(step, Said)]
     short = len(said) <= ALONE
     waits = _speakers(said) > 1 and any(one.waits for one in said)
-    if waits and pair.networked is None:  # nobody can speak while another one waits
+    if waits and pair.networked is None:  # in-process clients cannot run while one blocks
         steps = [step for step in steps if not (isinstance(step, Said) and step.waits)]
     for subject in _places(pair, data, short=short, waits=waits):
         began_s = time.monotonic()
@@ -85,7 +88,10 @@ def check(data: bytes, pair: Pair) -> None:
 
 
 def _is_too_new(step: Step | Said) -> bool:
-    """Whether a step has an option that came after the subject: all subjects share one corpus."""
+    """Return whether a step has an option that is newer than the subject.
+
+    Such steps occur because all subjects share one corpus.
+    """
     if not isinstance(step, Said):
         return False
     options = repertoire.current().options(step.command)
@@ -93,9 +99,12 @@ def _is_too_new(step: Step | Said) -> bool:
 
 
 def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server]:
-    """The forms of the subject that a dialog is played to. A fake may be a hundred times as fast
-    without its network, which hears only what needs it and a part of the short dialogs, unless one
-    is looked at alone."""
+    """Return the forms of the subject to which the input is sent: in-process, over TCP, or both.
+
+    The in-process form can be a hundred times as fast. While fuzzing, TCP is therefore used only
+    for inputs with blocking clients and for some short inputs. A replay sends a short input to both
+    forms.
+    """
     if pair.networked is None or pair.networked is pair.subject:
         return [pair.subject]
     is_timed = resource.every > 1 and not resource.steady
@@ -127,7 +136,7 @@ def _compare(
         found = match.difference(last=not left)
     if found is not None:
         confirmed[found[0]] += 1
-        # The name becomes the crash ID, and a malformed reply in it may quote a key.
+        # The name becomes the crash ID, and it may quote a key from a malformed reply.
         name = found[0].replace(prefix.decode(), "") if prefix else found[0]
         raise Violation(name, found[1])
 
@@ -138,24 +147,27 @@ def _speakers(said: Sequence[Said]) -> int:
 
 @dataclasses.dataclass(slots=True)
 class Match:
-    """One dialog, and the two servers that it is played to."""
+    """The comparison of the subject with the oracle on one command sequence."""
 
     steps: Sequence[Step | Said]
     pair: Pair
     subject: Server
     short: bool
     prefix: bytes = b""
-    """Prefix of the names of its keys, on both."""
+    """The prefix of all key names, on both servers."""
     slow_ms: int = 0
-    """Milliseconds that both took together for the dialog."""
+    """The time that the last run of the sequence took on both servers together, in milliseconds."""
     is_named: bool = True
-    """Whether the first play gives a difference its whole name."""
+    """Whether the difference already has its final name, without a search for relevant options."""
     _choices: Sequence[Choice] = ()
-    """What was left to the server after each step; asked when something differs."""
+    """The behaviour that is unspecified after each step. It is computed only after a difference."""
 
     def difference(self, *, last: bool = False) -> Found | None:
-        """The name of the first difference, and its details. The `last` time, that name is also
-        that of the command which left something else behind: it takes several plays to find."""
+        """Run the sequence, and return the name and details of the first difference, or None.
+
+        With `last`, the name also includes the responsible command and options, which take several
+        more runs to find.
+        """
         theirs, mine = self._play(self.steps)
         queues: dict[int, list[Said]] = {}
         for place, (said, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
@@ -178,7 +190,7 @@ class Match:
             for option in (b"", *options):
                 custom_coverage.reach(name, option, kind(heard.reply), bool(heard.reply))
             if found == EXCUSED or (found == SAME and heard.closed):
-                return None  # from here on they hold, or know, different things
+                return None  # from here on, the two servers may be in different states
             told = queue if name == "EXEC" else [said]
             if found != SAME and (heard.trouble or not self._choice(place).covers(told)):
                 is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
@@ -193,7 +205,7 @@ class Match:
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
 
     def _name(self, said: Said, place: int, found: Found, *, last: bool) -> str:
-        """Name of the difference at a step; the `last` time with the options that it needs."""
+        """Return the name of the difference at a step. With `last`, add the options it needs."""
 
         def differs(other: Said) -> bool:
             if not self._may_send(other):
@@ -206,22 +218,25 @@ class Match:
         return f"agree: {' '.join([found[0], *options])}: {found[1]}"
 
     def _may_send(self, said: Said) -> bool:
-        """Whether the guards let a changed step through as it is."""
+        """Return whether the safety filters allow a modified step to be sent unchanged."""
         passed = sendable([said.step], repertoire.current().commands)
         return said in (confine(passed, self.pair.judge)[0] if self.prefix else passed)
 
     @property
     def _sets(self) -> bool:
-        """Whether a key may hold a set: only commands of their group make one."""
+        """Whether a key may hold a set, which only commands of the set group create."""
         return any(isinstance(one, Said) and one.command.group == "set" for one in self.steps)
 
     @property
     def _claimed(self) -> bool:
-        """Whether a command says how many entries a group has read."""
+        """Whether a command in the sequence sets a group's ENTRIESREAD."""
         return any(isinstance(one, Said) and claims(one.step.words) for one in self.steps)
 
     def _play(self, steps: Sequence[Step | Said]) -> list[list[Heard]]:
-        """Replies of the judge and of the subject."""
+        """Run the steps on both emptied servers.
+
+        Return the oracle's replies, then the subject's.
+        """
         plain = [step.step if isinstance(step, Said) else step for step in steps]
         now_s = dialog.now()
         played = []
@@ -234,8 +249,11 @@ class Match:
         return played
 
     def _deadly(self, what: str, last_words: str) -> Found:
-        """Command that kills the server, or makes it hang. Replies to those before may be lost, as
-        they were sent together: now they are sent one after the other."""
+        """Find the command that crashes or hangs the server, and return the finding.
+
+        Commands are pipelined, so earlier replies may be lost too. This replays ever longer
+        prefixes of the sequence.
+        """
         for end, said in enumerate(self.steps, 1):
             if isinstance(said, Said):
                 self._play(self.steps[:end])
@@ -246,7 +264,7 @@ class Match:
         return f"agree: the server {what}", last_words
 
     def _of_step(self, said: Said, heard: Heard, right: Heard, queue: Sequence[Said]) -> Found:
-        """Command and defect of one step: in its reply, or in keys left behind; `SAME`: none."""
+        """Return the difference in one step's reply or in the keys that it wrote, or `SAME`."""
         name = said.command.name
         if heard.trouble:
             return name, heard.trouble
@@ -265,7 +283,7 @@ class Match:
         return SAME
 
     def _of_replies(self, said: Said, mine: Reply, theirs: Reply, queue: Sequence[Said]) -> Found:
-        """Difference of two replies; of a transaction, the first of its commands that does."""
+        """Compare two replies. For EXEC, return the first queued command whose replies differ."""
         if (
             said.command.name == "EXEC"
             and isinstance(mine, list)
@@ -290,10 +308,12 @@ class Match:
         )
 
     def _left_behind(self, *, last: bool) -> Found | None:
-        """Difference of what the keys hold in the end, and, the `last` time, the command that made
-        it."""
+        """Compare the final contents of all keys, and return the difference or None.
+
+        With `last`, the name includes the command that caused the difference.
+        """
         if self._choices:
-            self._play(self.steps)  # asking for them left only some steps played
+            self._play(self.steps)  # computing the choices ran only some of the steps
         found = self._contents(self.steps)
         if found is not None and self._choice(-1).keys:
             self._play(self.steps)
@@ -309,8 +329,10 @@ class Match:
         return f"agree: {name}it leaves a {type_} behind: {what}", details
 
     def _first_write(self) -> tuple[str, Contents] | None:
-        """Command behind which the contents differ, though they did not before it; None: no dialog
-        that ends with a command shows it."""
+        """Bisect for the write command after which the contents first differ.
+
+        Return its name and the difference, or None if no prefix that ends in a write shows one.
+        """
         ends = [
             (end, said.command.name)
             for end, said in enumerate(self.steps, 1)
@@ -330,17 +352,17 @@ class Match:
         return found
 
     def _choice(self, place: int) -> Choice:
-        """What was left to the server after the step at a place."""
+        """Return the behaviour that is unspecified after the step at index `place`."""
         self._choices = self._choices or choices(self.steps, self._members)
         return self._choices[place]
 
     def _members(self, steps: Sequence[Step | Said], name: bytes) -> Reply:
-        """Members and scores of a key, once the judge has heard these steps."""
+        """Run the steps, and return the members and scores of a sorted set on the oracle."""
         self._play(steps)
         return self.pair.judge.ask(b"ZRANGE", self.prefix + name, b"0", b"-1", b"WITHSCORES")
 
     def _contents(self, steps: Sequence[Step | Said]) -> Contents | None:
-        """The type of a key that differs, how, and the details; of those not left to the server."""
+        """Return the first difference in the contents of a key, skipping unspecified contents."""
         names = {name for said in steps if isinstance(said, Said) for name in keys_of(said)}
         free = self._choices[-1].keys if self._choices else frozenset()
         for name in sorted(names - free):
@@ -365,7 +387,7 @@ class Match:
         return None
 
     def _of_the_next(self) -> Found | None:
-        """Whether the server takes another client when one has left."""
+        """Return a finding if the server rejects a new client after another has disconnected."""
         self.subject.hang_up(1)
         try:
             talk = self.subject.talk(1)
@@ -378,7 +400,7 @@ class Match:
 
 
 def _manner(heard: Heard, right: Heard) -> str:
-    """Defect of the way in which the subject speaks, in words; empty: none."""
+    """Describe a protocol defect that would affect most replies, or return an empty string."""
     reply, judged = heard.reply, right.reply
     if heard.closed and isinstance(reply, Refusal):
         return "the connection is closed behind an error"

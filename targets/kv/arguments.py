@@ -1,4 +1,7 @@
-"""Words for argument trees: the tree says what may come, its names say what makes sense."""
+"""Generates command arguments from the argument trees in `COMMAND DOCS`.
+
+The tree defines the syntax, and the name of each argument selects plausible values.
+"""
 
 from __future__ import annotations
 
@@ -11,26 +14,26 @@ from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 OPTION: Final = 0.3
-"""Share of commands in which an optional argument is there."""
+"""The probability that an optional argument is included."""
 WRONG_COUNT: Final = 0.03
-"""Share of numbers of keys or fields that are not those of what follows."""
+"""The probability that a count of keys or fields does not match the arguments after it."""
 REORDERED: Final = 0.3
-"""Share of options that change places with a neighbour."""
+"""The probability that an option is moved before earlier options."""
 BOTH: Final = 0.04
-"""Share of choices between options in which two are taken."""
+"""The probability that two mutually exclusive options are both included."""
 SMALL_LETTERS: Final = 0.04
-"""Share of options that are written in small letters."""
+"""The probability that an option is written in lower case."""
 BY_CHANCE: Final = frozenset({"SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER"})
-"""Commands that take members by chance,"""
+"""The commands that select members at random."""
 EVERYTHING: Final = b"1000"
-"""and the count with which they take all of them, so that servers agree."""
+"""The count that makes the commands in `BY_CHANCE` select all members, so that servers agree."""
 UNITS: Final = {b"M": b"m", b"KM": b"km", b"FT": b"ft", b"MI": b"mi"}
-"""Units as all releases take them."""
+"""Distance units in lower case, which all releases accept."""
 Value = Callable[["Writer", Argument], bytes]
 
 
 class Writer:
-    """Writes the words of one command. `keys` gives the keys that it works on."""
+    """A generator for the arguments of one command. It calls `keys` to choose each key."""
 
     def __init__(
         self,
@@ -44,19 +47,22 @@ class Writer:
         self.command = command
         self.stream = stream
         self.short_ms = 0
-        """Milliseconds that the value lives, if that is so short that one can wait for its end."""
+        """The generated time to live in milliseconds, if it is short enough to wait for.
+
+        Otherwise 0.
+        """
         self._repertoire = repertoire
         self._keys = keys
         self._count = 0
-        """Number of things that have to follow; 0: any number."""
+        """The number of values that repeated arguments must have, or 0 for any number."""
 
     def words(self) -> list[bytes]:
-        """The whole command."""
+        """Return the command's name and its generated arguments."""
         return [*self.command.words, *self._all(self.command.arguments)]
 
     def _all(self, arguments: Sequence[Argument]) -> list[bytes]:
         found: list[list[bytes]] = []
-        options = 0  # at the end of what was found
+        options = 0  # the number of consecutive options at the end of `found`
         for argument in arguments:
             if argument.optional and not self.draw.chance(self._share()):
                 continue
@@ -71,7 +77,7 @@ class Writer:
         return argument.name not in NOT_SENT and self._repertoire.takes(argument)
 
     def _share(self) -> float:
-        """Share of an optional argument: the only one more often than one of ten."""
+        """Return the probability of an optional argument, which is higher if there are few."""
         if self.command.name in BY_CHANCE:
             return 1.0
         return 0.5 if len(self.command.arguments) <= 3 else OPTION
@@ -97,7 +103,7 @@ class Writer:
         return b"%d" % self._count
 
     def _plain(self, argument: Argument) -> list[bytes]:
-        """The argument without its token."""
+        """Generate the value of an argument, without its keyword."""
         match argument.kind:
             case "pure-token":
                 return []
@@ -126,35 +132,35 @@ class Writer:
 
 
 def _is_option(argument: Argument) -> bool:
-    """Whether an argument may be left out, and is known by a word instead of its place."""
+    """Return whether an argument is optional and is identified by a keyword, not by position."""
     is_named = argument.token or (argument.parts and all(part.token for part in argument.parts))
     return argument.optional and bool(is_named)
 
 
 class Stream:
-    """The entries that a dialog has put into streams: their ids grow."""
+    """A generator of increasing stream entry IDs for one command sequence."""
 
     def __init__(self) -> None:
         self.last = 0
 
     def following(self, draw: Draw) -> bytes:
-        """An id for a new entry, seldom one that is too low."""
+        """Return an ID for a new entry, or occasionally one that may be too low or invalid."""
         if draw.chance(0.05):
             return draw.choice((b"0-0", b"1-*", b"1", b"5-5", b"x"))
         return self.new()
 
     def new(self) -> bytes:
-        """An id above all that were given."""
+        """Return an ID that is greater than all earlier ones."""
         self.last += 1
         return b"%d-0" % self.last
 
     def known(self, draw: Draw) -> bytes:
-        """The id of an entry that is there, or was."""
+        """Return an ID in or next to the range of the entries added so far."""
         return b"%d-0" % draw.integer(0, self.last + 1)
 
 
 def _id(writer: Writer, _argument: Argument) -> bytes:
-    """An id, as the command takes one."""
+    """Generate a stream ID in a form that suits the command."""
     draw, name = writer.draw, writer.command.name
     match name:
         case "XADD":
@@ -169,10 +175,10 @@ def _id(writer: Writer, _argument: Argument) -> bytes:
 
 
 def _edge(writer: Writer, argument: Argument) -> bytes:
-    """Begin or end of a range: of ids, places or bytes."""
+    """Generate the start or end of a range of stream IDs, indexes or bytes."""
     draw = writer.draw
     if writer.command.group == "stream":
-        if draw.chance(0.5):  # or most ranges would be empty
+        if draw.chance(0.5):  # otherwise most ranges would be empty
             return b"-" if argument.name == "start" else b"+"
         known = writer.stream.known(draw)
         return draw.choice((b"-", b"+", known, known, b"(" + known, b"0"))
@@ -258,5 +264,5 @@ _BY_NAME: Final[Mapping[str, Value]] = {
     "rank": _of((b"1", b"-1", b"2", b"-2", b"0")),
     "entriesread": _of((b"0", b"1", b"2", b"-1")),
 }
-"""Name of an argument → what stands for it."""
+"""The value generator for each argument name in `COMMAND DOCS`."""
 _PATTERNS: Final = {"by-pattern": values.SORTED_BY, "get-pattern": values.SORTED_GET}

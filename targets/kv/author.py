@@ -1,4 +1,4 @@
-"""Dialogs made up: commands of one or two kinds on few keys, and what makes bugs show."""
+"""Generates and mutates the inputs of `agree`: commands for one or two data types on a few keys."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ THEMES: Final = (
     *("stream",) * 8,
     *("geo", "geo", "bitmap", "bitmap", "hyperloglog"),
 )
-"""Groups that dialogs are about, as often as they have something to get wrong."""
+"""The command groups (themes) of a sequence, repeated in proportion to their scope for bugs."""
 FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
     "string": ("SET", "SET", "MSET", "APPEND"),
     "hash": ("HSET",),
@@ -38,19 +38,25 @@ FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
     "bitmap": ("SETBIT", "SET"),
     "hyperloglog": ("PFADD",),
 }
-"""Commands that put something there for others to work on; groups read, and entries go."""
+"""For each theme, the commands that create data for others.
+
+For streams, they also read and delete entries.
+"""
 STOCKED: Final = 0.8
-"""Share of dialogs that begin with full keys."""
+"""The share of sequences that begin by filling their keys."""
 BRIEF_STEPS: Final = 3
-"""Most steps between full keys and the last one, as a rule: a difference hides later ones."""
+"""The usual maximum of steps between filling the keys and the last step.
+
+It is small because a difference hides all later ones.
+"""
 GROUPED: Final = 0.8
-"""Share of full streams that have a group: few would come to have one that works."""
+"""The share of filled streams that get a consumer group, which random commands rarely set up."""
 EXPIRING: Final = 0.7
-"""Share of values ending soon that are waited for, then written before anybody reads them."""
+"""The share of short-lived values that are left to expire and are then used by another command."""
 
 
 class Author:
-    """One dialog in the making."""
+    """A builder for one command sequence."""
 
     def __init__(self, draw: Draw, known: Repertoire, themes: Sequence[str]) -> None:
         self._draw = draw
@@ -58,16 +64,16 @@ class Author:
         self._themes = themes
         self._stream = Stream()
         self._full: dict[str, Iterator[bytes]] = {}
-        """Theme → its keys that were filled, in turn: a command with two keys gets both."""
+        """For each theme, a cycle of its filled keys, so that a command with two keys gets both."""
         self.steps: list[Step] = []
 
     def resume(self, steps: Sequence[Step]) -> None:
-        """Begin with the steps of another dialog."""
+        """Start from the steps of an existing sequence."""
         self.steps = list(steps)
         self._stream.last = sum(isinstance(one, Send) and one.words[0] == b"XADD" for one in steps)
 
     def go_on(self, speaker: int = 1) -> None:
-        """Add a step, and what belongs to it."""
+        """Append a random command, and any steps that follow from it."""
         draw = self._draw
         theme = draw.choice(self._themes)
         if draw.chance(0.25):
@@ -78,7 +84,10 @@ class Author:
             self.say(command, theme, speaker)
 
     def finish(self) -> None:
-        """Add the last step. It can hide nothing, so it goes to where most may be wrong."""
+        """Append the last command.
+
+        It cannot hide later bugs, so it favours error-prone commands.
+        """
         theme = self._draw.choice(self._themes)
         commands = self._known.of(theme if self._draw.chance(0.85) else "generic")
         lots = [command for command in commands for _ in range(self._known.promise(command))]
@@ -86,7 +95,7 @@ class Author:
             self.say(self._draw.choice(lots), theme)
 
     def say(self, command: Command, theme: str, speaker: int = 1, key: bytes = b"") -> None:
-        """Add a command; behind one that makes a value end soon, its end and another command."""
+        """Append a command. If it sets a short expiry, often add a wait and another command."""
         draw = self._draw
         writer = Writer(draw, self._known, command, lambda: key or self._key(theme), self._stream)
         words = tuple(writer.words())
@@ -109,7 +118,7 @@ class Author:
             self.steps += [Send(words) for words in lines if self._known.has(words)]
 
     def _entries(self, key: bytes, grouped: bool) -> Lines:
-        """Commands that fill a stream; a group may read some entries, and others may go."""
+        """Return commands that fill a stream, and possibly read and delete some of its entries."""
         draw, group = self._draw, values.GROUPS[0]
         lines: Lines = [
             (b"XADD", key, self._stream.new(), b"a", b"1") for _ in range(draw.integer(1, 5))
@@ -123,7 +132,7 @@ class Author:
         return lines
 
     def _key(self, theme: str) -> bytes:
-        """A key of the theme, seldom another one."""
+        """Return a key of the theme, or occasionally any key."""
         if self._draw.chance(0.06):
             return self._draw.choice(values.NAMES)
         if theme in self._full and self._draw.chance(0.6):
@@ -135,18 +144,21 @@ class Author:
         return None if name in self._known.lacks else self._known.commands.get(name)
 
     def _any(self, group: str) -> Command | None:
-        """A command of a group; of those that were told often or that always wait only a few."""
+        """Choose a command of a group, or return None to skip this step.
+
+        Commands that have often failed, and commands that always block, are mostly skipped.
+        """
         commands = self._known.of(group)
         if not commands:
             return None
         command = self._draw.choice(commands)
-        waits = command.blocks and command.group != "stream"  # streams are read without, mostly
+        waits = command.blocks and command.group != "stream"  # stream reads rarely block
         share = LEAST if waits else self._known.interest(command.name)
         return command if share == 1 or self._draw.chance(share) else None
 
 
 def build(draw: Draw) -> bytes:
-    """A dialog, mostly of valid commands."""
+    """Generate a command sequence in which most commands are valid."""
     known = repertoire.current()
     possible = [theme for theme in THEMES if known.of(theme)] or ["string"]
     themes = [draw.choice(possible)]
@@ -168,7 +180,7 @@ def build(draw: Draw) -> bytes:
 
 
 def _transact(draw: Draw, author: Author, speaker: int) -> None:
-    """One of the commands around a transaction, in the order in which they make sense."""
+    """Append MULTI, WATCH or UNWATCH, or EXEC or DISCARD if a transaction is open."""
     names = [step.words[0] for step in author.steps if isinstance(step, Send)]
     opened = names.count(b"MULTI") > names.count(b"EXEC") + names.count(b"DISCARD")
     if opened:
@@ -180,15 +192,15 @@ def _transact(draw: Draw, author: Author, speaker: int) -> None:
 
 
 def piece(draw: Draw) -> bytes:
-    """A step that stands within a dialog."""
+    """Generate a command for insertion into an existing sequence."""
     author = Author(draw, repertoire.current(), (draw.choice(THEMES),))
     author.go_on()
     return dialog.write(author.steps)
 
 
 def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """A new dialog, or the beginning of this one with further commands on its keys, or this one
-    with other lines."""
+    """Return a new sequence, a line-level mutation of `data`, or a prefix of it with new
+    commands."""
     draw = from_random(rng)
     steps = dialog.parse(data)
     named = {word for step in steps if isinstance(step, Send) for word in step.words[1:3]}

@@ -1,5 +1,8 @@
-"""What a server may choose in a dialog: which members a range by letters takes from a sorted set
-whose scores differ. From then on a key may hold something else than the judge's."""
+"""Tracks the replies and keys of a command sequence whose values Redis leaves unspecified.
+
+A lexicographic range is unspecified on a sorted set whose scores differ. If such a command writes,
+its keys may differ from the oracle's from then on.
+"""
 
 from __future__ import annotations
 
@@ -20,22 +23,24 @@ Steps = Sequence[Step | Said]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Choice:
-    """What was left to the server when a step had been taken."""
+    """The behaviour that is unspecified after one step."""
 
     reply: bool = False
-    """Whether the reply to this step was."""
+    """Whether the reply to this step is unspecified."""
     keys: frozenset[bytes] = frozenset()
-    """Names of the keys whose contents are."""
+    """The names of the keys whose contents are unspecified."""
 
     def covers(self, steps: Iterable[Said]) -> bool:
-        """Whether a reply to these steps may differ; one that names no key may tell of any."""
+        """Return whether the reply to these steps may differ. A keyless step may read any key."""
         named = [keys_of(said) for said in steps]
         return self.reply or any(not keys or keys & self.keys for keys in named if self.keys)
 
 
 def choices(steps: Steps, members: Callable[[Steps, bytes], Reply]) -> list[Choice]:
-    """What was left to the server after each step. `members` plays steps, and tells the members of
-    a key and their scores."""
+    """Return the behaviour that is unspecified after each step.
+
+    `members` runs the given steps and returns the members and scores of a key.
+    """
     found = []
     keys: frozenset[bytes] = frozenset()
     queued: dict[int, bool] = {}
@@ -52,8 +57,10 @@ def choices(steps: Steps, members: Callable[[Steps, bytes], Reply]) -> list[Choi
 
 
 def _of_transaction(said: Said, free: bool, queued: dict[int, bool]) -> bool:
-    """Whether a reply is left to the server: that of EXEC holds those to the steps before it.
-    `queued` has a speaker → whether one of those was."""
+    """Return whether a reply is unspecified. The reply to EXEC is if any queued reply is.
+
+    `queued` records, for each connection, whether a queued command had an unspecified reply.
+    """
     speaker = said.step.speaker
     if said.command.name == "EXEC":
         return queued.pop(speaker, False)
@@ -62,7 +69,7 @@ def _of_transaction(said: Said, free: bool, queued: dict[int, bool]) -> bool:
 
 
 def keys_of(said: Said) -> frozenset[bytes]:
-    """Names of the keys that a step may touch."""
+    """Return the names of the keys that a step may access."""
     return frozenset(said.step.words[1:]).intersection(NAMES)
 
 
@@ -73,8 +80,10 @@ def _is_by_letters(said: Said) -> bool:
 def _have_scores(
     before: Steps, names: Iterable[bytes], members: Callable[[Steps, bytes], Reply]
 ) -> bool:
-    """Whether one of the keys has several scores. What stands in a transaction counts as done: it
-    is when the range is taken."""
+    """Return whether one of the keys has members with different scores after the steps `before`.
+
+    Queued commands count as executed, because they will have run before the range command does.
+    """
     done = [
         step
         for step in before

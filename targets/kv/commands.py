@@ -1,6 +1,6 @@
-"""The commands of a server as it describes them itself: `COMMAND DOCS` and `COMMAND`.
+"""Reads a server's own description of its commands from `COMMAND DOCS` and `COMMAND`.
 
-Only what works on the data of one database is ever sent: `is_sent` is the one list of it.
+Only commands on the data of a single database are ever sent. `is_sent` decides which those are.
 """
 
 from __future__ import annotations
@@ -17,33 +17,37 @@ GROUPS: Final = frozenset(
         *("hyperloglog", "generic", "transactions"),
     }
 )
-"""Groups of commands that work on data. All others administer, replicate, publish or run code."""
+"""The command groups that work on data. All others administer, replicate, publish or run code."""
 NEVER: Final = frozenset(
     {
-        *("migrate", "move", "swapdb", "flushdb", "flushall"),  # they reach beyond the database
-        *("dump", "restore", "restore-asking", "object"),  # about the form in memory
-        *("wait", "waitaof"),  # about replicas
-        *("pfdebug", "pfselftest", "xsetid"),  # tools of the server's own developers
+        # These affect whole databases or other servers.
+        *("migrate", "move", "swapdb", "flushdb", "flushall"),
+        *("dump", "restore", "restore-asking", "object"),  # these expose the internal encoding
+        *("wait", "waitaof"),  # these concern replication
+        *("pfdebug", "pfselftest", "xsetid"),  # these are internal tools
         *("xinfo help", "xgroup help"),
         *("randomkey", "lolwut"),
     }
 )
-"""Commands of these groups that are never sent all the same."""
+"""The commands that are never sent although their group is allowed."""
 NOT_SENT: Final = frozenset({"destination-db", "auto-id"})
-"""Names of arguments that lead out of the database, or that no two servers answer alike."""
+"""The arguments that are never generated, because they select another database or make the reply
+nondeterministic.
+"""
 WRITES: Final = b"write"
 Ask = Callable[..., Reply]
-"""Function from the words of a command to a server's reply."""
+"""A function that sends the words of one command to a server and returns the reply."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Argument:
-    """A node of a command's argument tree, with the words that `COMMAND DOCS` uses."""
+    """A node in the argument tree of a command, as `COMMAND DOCS` describes it."""
 
     name: str
     kind: str
-    """`key`, `string`, `integer`, `double`, `pattern`, `unix-time`, `pure-token`, `oneof`,
-    `block`."""
+    """The argument type: `key`, `string`, `integer`, `double`, `pattern`, `unix-time`,
+    `pure-token`, `oneof` or `block`.
+    """
     token: bytes = b""
     optional: bool = False
     multiple: bool = False
@@ -54,7 +58,7 @@ class Argument:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Command:
-    """Facts about one command of a server. `words` are its name, with that of a subcommand."""
+    """The description of one command. `words` holds its name and any subcommand name."""
 
     words: tuple[bytes, ...]
     group: str
@@ -65,31 +69,31 @@ class Command:
 
     @property
     def name(self) -> str:
-        """`XGROUP CREATE`."""
+        """The full name of the command, such as `XGROUP CREATE`."""
         return b" ".join(self.words).decode("ascii", "replace")
 
     @property
     def writes(self) -> bool:
-        """Whether it may change keys."""
+        """Whether the command may modify keys."""
         return WRITES in self.flags
 
     @property
     def blocks(self) -> bool:
-        """Whether its reply may wait for another client."""
+        """Whether the command may block until another client acts."""
         return b"blocking" in self.flags
 
 
 Table = Mapping[str, Command]
-"""Commands by name, in capital letters."""
+"""A mapping from upper-case command names to commands."""
 
 
 def is_sent(group: str, name: str) -> bool:
-    """Whether the farm ever sends a command of this group and name (small letters)."""
+    """Return whether the command with this group and lower-case name may be sent to a server."""
     return group in GROUPS and name not in NEVER and name.partition(" ")[0] not in NEVER
 
 
 def command_of(words: Sequence[bytes], commands: Mapping[str, Command]) -> Command | None:
-    """The command that these words are, with its subcommand; None: none that is sent."""
+    """Return the command or subcommand that `words` invokes, or None if it is not in `commands`."""
     name = words[0].decode("latin-1").upper()
     found = commands.get(name)
     if found is None and len(words) > 1:
@@ -98,7 +102,7 @@ def command_of(words: Sequence[bytes], commands: Mapping[str, Command]) -> Comma
 
 
 def ask(server: Ask) -> dict[str, Command]:
-    """The commands that a server has and that are sent; empty when it does not tell."""
+    """Query a server for the commands that may be sent. The result is empty if it lists none."""
     docs, table = server(b"COMMAND", b"DOCS"), server(b"COMMAND")
     if not isinstance(docs, list) or not isinstance(table, list):
         return {}
@@ -114,8 +118,7 @@ _described: Final[dict[tuple[str, tuple[int, ...]], dict[str, Command]]] = {}
 
 
 def of_release(server: Ask) -> dict[str, Command]:
-    """The commands of a server that nobody gave modules to: each release is asked once in a
-    process, as its answer is long."""
+    """Return the commands of a server without modules, cached by release as the reply is long."""
     release = version_of(server)
     if not release[1] or release not in _described:
         _described[release] = ask(server)
@@ -123,8 +126,10 @@ def of_release(server: Ask) -> dict[str, Command]:
 
 
 def version_of(server: Ask) -> tuple[str, tuple[int, ...]]:
-    """Name and version of a server, as it says: `("valkey", (9, 1, 2))`; an unknown one says
-    nothing."""
+    """Return the name and version that a server reports, such as `("valkey", (9, 1, 2))`.
+
+    Both are empty if the server rejects INFO.
+    """
     said = server(b"INFO", b"SERVER")
     if not isinstance(said, bytes) or isinstance(said, Refusal):
         return "", ()
@@ -135,7 +140,7 @@ def version_of(server: Ask) -> tuple[str, tuple[int, ...]]:
 
 
 def numbers(version: str) -> tuple[int, ...]:
-    """`7.2.4` as numbers; empty for what is none."""
+    """Parse a version such as `7.2.4`. Return an empty tuple if it is not numeric."""
     parts = version.split(".")
     return tuple(map(int, parts)) if all(part.isdecimal() for part in parts) else ()
 
@@ -143,7 +148,7 @@ def numbers(version: str) -> tuple[int, ...]:
 def _commands(
     words: tuple[str, ...], about: Mapping[str, Any], facts: Mapping[str, Sequence[Any]]
 ) -> Iterator[Command]:
-    """The command, or its subcommands if it has some."""
+    """Yield the command if it may be sent, or its subcommands if it has any."""
     subcommands = about.get("subcommands")
     if subcommands:
         for name, inner in _pairs(subcommands):
@@ -179,7 +184,7 @@ def _argument(told: Any) -> Argument:
 
 
 def _facts(table: Sequence[Any]) -> Iterator[tuple[str, Sequence[Any]]]:
-    """Name → what `COMMAND` tells, of subcommands (`xgroup|create`) too."""
+    """Yield the name and `COMMAND` entry of each command and subcommand (`xgroup|create`)."""
     for entry in table:
         if isinstance(entry, list) and entry:
             yield _text(entry[0]).lower(), entry

@@ -1,4 +1,4 @@
-"""Difference between two replies, in words that name its kind and no value."""
+"""Compares two replies and names the kind of difference, without values, for use in crash keys."""
 
 from __future__ import annotations
 
@@ -10,33 +10,34 @@ from typing import Final
 from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
 
 DIGITS: Final = 1e-13
-"""Difference of two floats, as a part of them, that is a matter of their last digits."""
+"""The relative tolerance within which two floats count as equal."""
 NEAR_ZERO: Final = 1e-15
 GIST_WORDS: Final = 9
 _OWN_WORDS: Final = re.compile(
     rb"[A-Za-z ,-]*?(?i:(?:unsupported|unknown|unrecognized) \w+)|(?:[A-Za-z ,-]|\b't\b)*"
 )
-"""Beginning of an error's text, before it quotes anything that the client said."""
+"""A pattern for the start of an error message, up to where it may quote the client's input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Terms:
-    """Terms on which the replies of a command are compared."""
+    """The rules for comparing the replies to one command."""
 
     unordered: bool = False
     pairs: bool = False
-    """Whether a list holds names and values, whose pairs may come in any order."""
+    """Whether a list holds alternating names and values, whose pairs may come in any order."""
     some: bool = False
-    """Whether the server may choose which items it tells: then only their number counts."""
+    """Whether the server may choose which items it returns, so that only their number is
+    compared."""
     slack: int = 0
-    """Difference of two numbers above 0 that passing time may make."""
+    """The tolerance for non-negative integers that depend on elapsed time."""
 
 
 PLAIN: Final = Terms()
 
 
 def difference(mine: Reply, theirs: Reply, terms: Terms = PLAIN) -> str:
-    """Name of the difference between `mine` and the right reply `theirs`; empty: none."""
+    """Name the difference between `mine` and the expected reply `theirs`, or return "" if none."""
     if isinstance(mine, Refusal) or isinstance(theirs, Refusal):
         return _of_errors(mine, theirs)
     if isinstance(mine, list) and isinstance(theirs, list):
@@ -52,7 +53,7 @@ def difference(mine: Reply, theirs: Reply, terms: Terms = PLAIN) -> str:
 
 
 def kind(reply: Reply) -> str:
-    """Kind of a reply, in words."""
+    """Return the name that the type of a reply has in crash keys."""
     match reply:
         case None:
             return "nothing"
@@ -68,7 +69,8 @@ def kind(reply: Reply) -> str:
 
 
 def named(reply: Reply) -> frozenset[bytes]:
-    """The server's own names in a reply that describes something: `entries-read`, `lag`."""
+    """Return the field names in a reply that describes an object, such as `entries-read` or
+    `lag`."""
     if not isinstance(reply, list):
         return frozenset()
     own = {name for name in reply[::2] if isinstance(name, bytes)} if _is_record(reply) else set()
@@ -84,7 +86,8 @@ def _of_errors(mine: Reply, theirs: Reply) -> str:
 
 
 def _gist(error: Reply) -> str:
-    """First words of an error: each test of arguments that a command lacks is a bug of its own."""
+    """Return the first words of an error, so that each missing argument check is a separate
+    crash."""
     own = _OWN_WORDS.match(error.removeprefix(b"ERR ")) if isinstance(error, bytes) else None
     return " ".join(own[0].decode().split()[:GIST_WORDS]).rstrip(",- ") if own else ""
 
@@ -113,13 +116,13 @@ def _of_lists(mine: list[Reply], theirs: list[Reply], terms: Terms) -> str:
 
 
 def _by_name(pairs: list[Reply]) -> list[Reply]:
-    """Names and values, sorted by name."""
+    """Sort a flat list of names and values by name."""
     found = sorted(zip(pairs[::2], pairs[1::2], strict=False), key=repr)
     return [part for pair in found for part in pair]
 
 
 def _is_record(items: list[Reply]) -> bool:
-    """Whether a list is one of the server's own names with their values."""
+    """Return whether a list looks like alternating field names and values."""
     return len(items) > 2 and all(
         isinstance(name, bytes) and len(name) > 2 and name.replace(b"-", b"").isalpha()
         for name in items[::2]
@@ -127,7 +130,7 @@ def _is_record(items: list[Reply]) -> bool:
 
 
 def _same_number(mine: Reply, theirs: Reply) -> bool:
-    """Whether two texts are one number but for its last digits, or the sign of zero."""
+    """Return whether two strings are the same float, apart from rounding or the sign of zero."""
     if not isinstance(mine, bytes) or not isinstance(theirs, bytes):
         return False
     if b"." not in mine + theirs and {mine, theirs} != {b"0", b"-0"}:

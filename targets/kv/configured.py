@@ -1,4 +1,4 @@
-"""The check `settings`: a configuration is taken just when its schema takes it."""
+"""The `settings` check: the reference server accepts exactly the configurations in its schema."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 
 def strategy() -> SearchStrategy[Any]:
-    """Configurations: valid ones, such with one wrong setting, and any JSON."""
+    """Return a strategy for valid configurations, ones with a random setting, and arbitrary
+    JSON."""
     from hypothesis import strategies as st
     from hypothesis_jsonschema import from_schema
 
@@ -34,7 +35,7 @@ def _validator() -> Any:
 
 
 def check(told: Any, _subject: object) -> None:
-    """Violation when the server and the schema disagree, or when a refusal is more than a line."""
+    """Raise Violation if the server and the schema disagree, or an error is not one short line."""
     valid = _validator().is_valid(told)
     try:
         read(json.dumps(told))

@@ -1,7 +1,7 @@
-"""The steps of a dialog that may be sent to a user's server, and the memory that they can take.
+"""Selects the steps that may be sent to a user's server, and estimates their memory use.
 
-A step must name only the farm's keys, must not walk the key space, and must fit a memory budget.
-The judge reports which arguments of a command are keys.
+A step must name only fuzzfarm's keys, must not walk the key space, and must fit a memory budget.
+The oracle server reports which arguments of a command are keys.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fuzzfarm.targets.kv.values import NAMES
 from fuzzfarm.targets.toolkit.remarks import remark
 
 MAX_BYTES: Final = 16 * MIB
-"""Memory budget of one dialog."""
+"""The memory budget of one command sequence."""
 TOO_LARGE: Final = "commands not sent because they could allocate too much memory"
 SEES_ALL: Final = frozenset({"KEYS", "SCAN"})
 """Commands that walk the key space."""
@@ -84,7 +84,7 @@ def _is_own(said: Said, judge: Server) -> bool:
         return False
     if name in BY_PATTERN and {b"BY", b"GET"} & {*map(_token, words)}:
         return False
-    # The judge reports only the last destination. Another server may use the first one.
+    # The oracle reports only the last destination. Another server may use the first one.
     if name.startswith(("SORT", "GEORADIUS")) and any(
         key not in NAMES for key in _following(words, (b"STORE", b"STOREDIST"))
     ):

@@ -1,5 +1,8 @@
-"""The options of a command that a difference needs. They belong to its name: a wrong reply with
-BLOCK is another bug than the same wrong reply with COUNT, and would hide behind it."""
+"""Finds the options of a command that are needed to reproduce a difference.
+
+They become part of the crash key. A wrong reply with BLOCK is a different bug from the same wrong
+reply with COUNT, and one would otherwise hide the other.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +14,12 @@ from fuzzfarm.targets.kv.sendable import Said
 
 
 def has_options(said: Said) -> bool:
-    """Whether a step has any option that could be left out."""
+    """Return whether a step has any option that could be removed."""
     return any(_without(said, *option) for option in _options(said.command.arguments))
 
 
 def needed(said: Said, differs: Callable[[Said], bool]) -> list[str]:
-    """The options without which a step `differs` no more, in the order of the documentation."""
+    """Return the options without which `differs` becomes false, in their documented order."""
     found = []
     for token, count in _options(said.command.arguments):
         while (plainer := _without(said, token, count)) is not None:
@@ -28,7 +31,7 @@ def needed(said: Said, differs: Callable[[Said], bool]) -> list[str]:
 
 
 def _options(arguments: Sequence[Argument], optional: bool = False) -> Iterator[tuple[bytes, int]]:
-    """Words that may be left out, each with the number of values behind it."""
+    """Yield each optional keyword, and the number of values that follow it."""
     for one in arguments:
         if not one.token:
             yield from _options(one.parts, optional or one.optional)
@@ -37,7 +40,7 @@ def _options(arguments: Sequence[Argument], optional: bool = False) -> Iterator[
 
 
 def _without(said: Said, token: bytes, count: int) -> Said | None:
-    """The step without an option and its values; None: it does not have that."""
+    """Return the step without an option and its values, or None if it lacks that option."""
     words = said.step.words
     upper = [word.upper() for word in words]
     if token not in upper[1:]:

@@ -1,4 +1,4 @@
-r"""Dialogs with a server as text: one step in a line, as `redis-cli` would take it.
+r"""The input format of `agree`: a command sequence with one step per line, in `redis-cli` syntax.
 
     SET s 1 PX 5
     ~ 8
@@ -6,8 +6,8 @@ r"""Dialogs with a server as text: one step in a line, as `redis-cli` would take
     2: BLPOP l 0.01
     RPUSH l "a\x00b"
 
-`~ 8` waits for so many milliseconds, `2:` says which connection speaks (1 when it is left out), and
-`now+500ms` or `now-2s` is a moment, as a number. Any bytes are a dialog: what is no step is none.
+`~ 8` waits for 8 ms. `2:` selects the second connection; the default is the first. `now+500ms` and
+`now-2s` become Unix times. Any bytes are a valid input, and lines without a step are ignored.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 MAX_STEPS: Final = 80
-"""Steps of a dialog that are taken."""
+"""The maximum number of steps that are read from one input."""
 MAX_WAITS: Final = 8
 MAX_WAIT_MS: Final = 40
 CONNECTIONS: Final = 3
 LASTING_MS: Final = 2000
-"""Time to live from which on a key outlasts its dialog."""
+"""The time to live from which a key is assumed to outlast its command sequence."""
 
 _WORD: Final = re.compile(rb'"(?P<quoted>(?:[^"\\]|\\.)*)"?|(?P<plain>[^ \t\r]+)', re.DOTALL)
 _ESCAPE: Final = re.compile(rb"\\(?:x([0-9A-Fa-f]{2})|(.))", re.DOTALL)
@@ -36,13 +36,13 @@ _UNITS: Final = {
     **dict.fromkeys((b"EXPIRE", b"EXPIREAT", b"SETEX", b"EX", b"EXAT"), 1000),
     **dict.fromkeys((b"PEXPIRE", b"PEXPIREAT", b"PSETEX", b"PX", b"PXAT"), 1),
 }
-"""Word that a time follows → milliseconds of its unit."""
+"""For each command or option that is followed by a time, the unit of that time in milliseconds."""
 _LETTERS: Final = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"a": b"\a", b"b": b"\b"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Send:
-    """A command over one of the connections, counted from 1."""
+    """A step that sends a command. `speaker` is the number of the connection, starting at 1."""
 
     words: tuple[bytes, ...]
     speaker: int = 1
@@ -50,7 +50,7 @@ class Send:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wait:
-    """Time passes for the server."""
+    """A step that waits for `ms` milliseconds."""
 
     ms: int
 
@@ -59,7 +59,7 @@ Step = Send | Wait
 
 
 def parse(data: bytes) -> list[Step]:
-    """The steps of a dialog, at most `MAX_STEPS`."""
+    """Parse an input into at most `MAX_STEPS` steps."""
     steps: list[Step] = []
     waits = 0
     for line in data.split(b"\n"):
@@ -80,7 +80,7 @@ def parse(data: bytes) -> list[Step]:
 
 
 def split(line: bytes) -> tuple[bytes, ...]:
-    r"""The words of a line; `"\x00"` and the escapes of C in quoted ones."""
+    r"""Split a line into words, and decode C-style escapes in quoted words."""
     return tuple(
         found["plain"] if found["plain"] is not None else _ESCAPE.sub(_unescaped, found["quoted"])
         for found in _WORD.finditer(line)
@@ -88,12 +88,12 @@ def split(line: bytes) -> tuple[bytes, ...]:
 
 
 def write(steps: Iterable[Step]) -> bytes:
-    """The inverse of `parse`."""
+    """Format steps as an input. This is the inverse of `parse`."""
     return b"".join(line(step) + b"\n" for step in steps)
 
 
 def line(step: Step) -> bytes:
-    """A step as it stands in a dialog, without its line end."""
+    """Format one step as a line of an input, without the line end."""
     match step:
         case Wait(ms):
             return b"~ %d" % ms
@@ -102,29 +102,32 @@ def line(step: Step) -> bytes:
 
 
 def quoted(word: bytes) -> bytes:
-    """A word as it is written: in quotes where it has to be."""
+    """Return a word as it is written in an input, quoted and escaped if necessary."""
     if _PLAIN.fullmatch(word) is not None:
         return word
     return b'"%b"' % b"".join(_escaped(byte) for byte in word)
 
 
 def lines(data: bytes) -> list[bytes]:
-    """The lines of a dialog with their ends, which join to it."""
+    """Split an input at line feeds, keeping them, so that joining the lines returns the input."""
     return data.splitlines(keepends=True) if b"\r" not in data else _lines(data)
 
 
 def at(words: Sequence[bytes], now_s: float) -> list[bytes]:
-    """The words with moments as numbers, in the unit that they are written in."""
+    """Replace relative times such as `now+5s` with Unix times in the same unit."""
     return [word if word[:3] != b"now" else _moment(word, now_s) for word in words]
 
 
 def now() -> float:
-    """Unix time in seconds."""
+    """Return the Unix time in seconds."""
     return time.time()
 
 
 def life_ms(words: Sequence[bytes]) -> int:
-    """Milliseconds that something lives behind a command, if it ends while a dialog may last."""
+    """Return the time to live that a command sets, if it is under `LASTING_MS`.
+
+    Otherwise return 0.
+    """
     upper = [word.upper() for word in words]
     numbers = [words[2:3]] if upper[0] in (b"PSETEX", b"PEXPIRE", b"HPEXPIRE") else []
     numbers += [words[place + 1 : place + 2] for place, word in enumerate(upper) if word == b"PX"]
@@ -135,7 +138,7 @@ def life_ms(words: Sequence[bytes]) -> int:
 
 
 def lives_ms(words: Sequence[bytes]) -> list[int]:
-    """Milliseconds from now to each end that a command names, also as a moment."""
+    """Return each expiry that a command specifies, in milliseconds from now."""
     upper = [word.upper() for word in words]
     named = [(upper[0].removeprefix(b"H"), words[2:3])]
     named += [(word, words[place + 1 : place + 2]) for place, word in enumerate(upper) if place]

@@ -1,4 +1,4 @@
-"""Differences between two servers that are no bugs of either, each for one command and a reason."""
+"""The known deviations: differences between two servers that are not a bug in either."""
 
 from __future__ import annotations
 
@@ -16,37 +16,38 @@ from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 
 ANY_ORDER: Final = b"nondeterministic_output_order"
 PAIRS: Final = frozenset({"HGETALL"})
-"""Commands whose reply is a list of names and values in any order."""
+"""The commands that reply with pairs of names and values in any order."""
 NEAR: Final = frozenset(
     {"GEOSEARCH", "GEORADIUS", "GEORADIUS_RO", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO"}
 )
-"""Commands that tell what is near; with ANY they stop as soon as they have enough."""
+"""The geospatial search commands. With ANY, they stop as soon as they have enough results."""
 SETS: Final = NEAR | {"SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER", "KEYS"}
-"""Commands whose reply has no order that is documented, whatever the server says of it."""
+"""The commands whose reply has no documented order, even if COMMAND does not mark them so."""
 SORTS: Final = ("SORT", "SORT_RO")
 TIMES: Final = {
     **{"TTL": 1000, "EXPIRETIME": 1000, "HTTL": 1000, "HEXPIRETIME": 1000},
     **{"PTTL": 1, "PEXPIRETIME": 1, "HPTTL": 1, "HPEXPIRETIME": 1},
 }
-"""Commands that tell times → milliseconds of their unit."""
+"""For each command that returns a time, the unit of that time in milliseconds."""
 _NEW: Final = re.compile(
     rb"ERR (syntax error|wrong number of arguments|Invalid stream ID|unsupported|.*must be positive"
     rb"|unknown type name|The XGROUP subcommand|Unknown subcommand|decrement would overflow)"
 )
 _WORD: Final = re.compile(rb".[A-Za-z]+\0|[iu][0-9]+\0", re.DOTALL)
-"""An option, or the type of a BITFIELD, and what follows it."""
+"""A pattern for an option or a BITFIELD type that is followed by a NUL byte."""
 _RANGE: Final = re.compile(rb"\[[^\]]*(?:-[\x80-\xff]|[\x80-\xff]-)")
 CHANGING: Final = (
     *(b"idle", b"inactive", b"seen-time", b"active-time"),
     *(b"radix-tree-keys", b"radix-tree-nodes"),
 )
-"""Names of numbers that say how long something lasts, or how much room it has."""
+"""The reply fields that depend on elapsed time or on the internal memory layout."""
 
 
 def terms_of(command: Command, words: Sequence[bytes], slow_ms: int, *, sets: bool) -> Terms:
-    """Terms on which two replies to a command are compared: as the server itself describes them.
-    Times may be as far apart as the slower server took, `slow_ms`. `sets`: whether a key may hold a
-    set."""
+    """Return the rules for comparing two replies to a command.
+
+    Times may differ by `slow_ms`, the duration of the run. `sets` is true if a key may hold a set.
+    """
     name = command.name
     if name in SORTS:
         loose = _is_loosely_sorted(words, sets=sets)
@@ -61,8 +62,10 @@ def terms_of(command: Command, words: Sequence[bytes], slow_ms: int, *, sets: bo
 
 
 def _is_loosely_sorted(words: Sequence[bytes], *, sets: bool) -> bool:
-    """Whether SORT may give any order: of texts that are equal by what they are sorted by, and of a
-    set that is not to be sorted."""
+    """Return whether the order of a SORT BY is unspecified.
+
+    That is so for ties with ALPHA, and for a set with a pattern that turns sorting off.
+    """
     upper = [word.upper() for word in words]
     if b"BY" not in upper[2:-1]:
         return False
@@ -80,7 +83,7 @@ def _ages(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
 
 
 def _without(reply: Reply, names: Container[Reply]) -> Reply:
-    """The reply without what stands behind these names, and without the ages of XPENDING."""
+    """Return the reply with None for the values of the named fields and for XPENDING idle times."""
     if not isinstance(reply, list):
         return reply
     found = [_without(item, names) for item in reply]
@@ -88,12 +91,12 @@ def _without(reply: Reply, names: Container[Reply]) -> Reply:
         if name in names:
             found[place + 1] = None
     if len(found) in (3, 4) and all(isinstance(item, int) for item in found[-2:]):
-        found[-2] = None  # an entry that waits to be confirmed: when it was delivered
+        found[-2] = None  # the idle time or delivery time of a pending entry
     return found
 
 
 def _made_consumers(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
-    """Excuse for releases before 7.2: a reader became a consumer only when it got an entry."""
+    """Excuse servers before 7.2, which created a consumer only once it had received an entry."""
     version = repertoire.current().version
     if not version or version >= (7, 2) or isinstance(mine, Refusal) or isinstance(theirs, Refusal):
         return False
@@ -105,7 +108,7 @@ def _made_consumers(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
 
 
 def _is_older(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
-    """A release before 7.2 that refuses what came later, or does not refuse yet, or tells less."""
+    """Excuse servers before 7.2, which lack newer options, argument checks and reply fields."""
     if not repertoire.current().version < (7, 2) or not repertoire.current().version:
         return False
     refusals = [reply for reply in (mine, theirs) if isinstance(reply, Refusal)]
@@ -113,7 +116,7 @@ def _is_older(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
         return any(_NEW.match(refusal) for refusal in refusals)
     if words[0].upper() == b"XAUTOCLAIM":
         return isinstance(mine, list) and len(mine) == 2
-    if words[0].upper() == b"XCLAIM":  # deleted entries were nil, and stayed with their consumer
+    if words[0].upper() == b"XCLAIM":  # deleted entries were returned as nil and stayed pending
         return isinstance(mine, list) and None in mine
     return named(mine) < named(theirs)
 
@@ -138,7 +141,7 @@ def _is_cut(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
 
 
 def _is_signed(words: Sequence[bytes], _mine: Reply, _theirs: Reply) -> bool:
-    """A pattern with a range of letters that begins or ends above the 127th."""
+    """Return whether a pattern has a character range that starts or ends above byte 127."""
     matches = words[0].upper() == b"KEYS" or b"MATCH" in {word.upper() for word in words}
     return matches and any(_RANGE.search(word) for word in words[1:])
 
@@ -149,7 +152,7 @@ def _is_about_counters(mine: Reply, theirs: Reply) -> bool:
 
 
 def _have_scores(members: Reply) -> bool:
-    """Whether members, each with its score behind it, have more than one score."""
+    """Return whether a flat list of members and scores has more than one distinct score."""
     return isinstance(members, list) and len({*map(str, members[1::2])}) > 1
 
 
@@ -173,26 +176,26 @@ DECLARED: Final = (
         "SCAN: options", "Valkey 8 and 9 added some, and refuse unknown types", _is_new_to_scans
     ),
 )
-"""Excuses of a difference. Each is asked with the words sent and both replies."""
+"""The deviations of single replies. Each predicate receives the command and both replies."""
 BY_LETTERS: Final = Exemption(
     "ranges by letters", "documented as unspecified where scores differ", _have_scores
 )
-"""Excuse of a dialog, asked with the members and scores that such a range was taken from."""
+"""The deviation of lexicographic ranges. Its predicate receives the key's members and scores."""
 COUNTED: Final = Exemption(
     "ENTRIESREAD above what was added",
     "Valkey keeps the number, and Redis since 8.2 the highest that can be",
     _is_about_counters,
 )
-"""Excuse of a dialog that `claims` something, asked with both replies."""
+"""The deviation of sequences that set ENTRIESREAD. Its predicate receives both replies."""
 ENDED_FIELDS: Final = Exemption(
     "HLEN behind the end of a field", "it counts until the server has removed it", _ends_a_field
 )
-"""Excuse of the length of a hash, asked with the steps of its dialog."""
+"""The deviation of HLEN after a field has expired. Its predicate receives all steps."""
 declare((*DECLARED, BY_LETTERS, COUNTED, ENDED_FIELDS))
 
 
 def claims(words: Sequence[bytes]) -> bool:
-    """Whether a command says how many entries a group has read."""
+    """Return whether a command sets the ENTRIESREAD counter of a consumer group."""
     upper = [word.upper() for word in words]
     return upper[0] == b"XGROUP" and b"ENTRIESREAD" in upper[4:-1]
 
@@ -200,8 +203,10 @@ def claims(words: Sequence[bytes]) -> bool:
 def is_excused(
     words: Sequence[bytes], mine: Reply, theirs: Reply, *, claimed: bool = False
 ) -> bool:
-    """Whether a difference between two replies is a declared one. `claimed`: the dialog `claims`
-    something."""
+    """Return whether a difference between two replies is a known deviation.
+
+    `claimed` is true if a command in the sequence sets ENTRIESREAD.
+    """
     return any(exemption.excuses(words, mine, theirs) for exemption in DECLARED) or (
         claimed and words[0].upper() == b"XINFO" and COUNTED.excuses(mine, theirs)
     )

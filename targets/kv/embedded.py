@@ -1,4 +1,4 @@
-"""The reference server in this process: a connection is a call, and time may be the caller's."""
+"""Runs the reference server in this process, without sockets and with a replaceable clock."""
 
 from __future__ import annotations
 
@@ -11,34 +11,37 @@ from fuzzfarm.targets.kv.reference.store import Clock
 from fuzzfarm.targets.kv.talk import Closed, Replies, Reply, encode
 
 SMALL: Final = Settings(compression="gzip", compress_from_bytes=32)
-"""Settings with which a few bytes show what usually takes thousands."""
+"""Settings that compress values from 32 bytes on, so that short inputs exercise compression."""
 
 
 def now_ms() -> int:
-    """Unix time in milliseconds."""
+    """Return the Unix time in milliseconds."""
     return time.time_ns() // 1_000_000
 
 
 class MemoryTalk(Replies):
-    """A connection to a server of this process."""
+    """An in-memory connection to the reference server."""
 
     def __init__(self, tenants: Tenants) -> None:
         super().__init__()
         self._session = Session(tenants)
 
     def send(self, data: bytes) -> None:
-        """Send bytes; the replies are there at once. Closed when the server closed it."""
+        """Send bytes, which the server answers at once.
+
+        Raise Closed if it has closed the session.
+        """
         if self._session.closed:
             raise Closed("")
         self.feed(self._session.receive(data))
 
     def more(self) -> None:
-        """Nothing more comes by itself: Closed."""
+        """Raise Closed, because an in-memory server never sends a reply later."""
         raise Closed("")
 
 
 class Embedded:
-    """The reference as a server that dialogs are played to."""
+    """The in-process reference server, which implements the `play.Server` protocol."""
 
     name = "reference"
 
@@ -49,38 +52,38 @@ class Embedded:
         self._talks: dict[int, MemoryTalk] = {}
 
     def talk(self, speaker: int) -> MemoryTalk:
-        """The connection of a speaker."""
+        """Return the connection with this number, and open it if necessary."""
         found = self._talks.get(speaker)
         if found is None:
             found = self._talks[speaker] = MemoryTalk(self._tenants)
         return found
 
     def hang_up(self, speaker: int) -> None:
-        """Forget the connection of a speaker."""
+        """Drop the connection with this number."""
         self._talks.pop(speaker, None)
 
     def pass_over(self, passes: int) -> None:
-        """Let the server remove what has ended, as it does every now and then."""
+        """Run the server's periodic removal of expired keys `passes` times."""
         for _ in range(passes):
             self._tenants.reap()
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command."""
+        """Send one command and return its reply."""
         talk = self.talk(0)
         talk.send(encode(words))
         return talk.read()
 
     def clear(self) -> None:
-        """Begin anew."""
+        """Drop all keys and connections."""
         self._tenants = Tenants(self._settings, self._clock)
         self._talks.clear()
 
     def examine(self) -> tuple[str, str]:
-        """Nothing can be wrong with it: it is in this process."""
+        """Report no failure, because an in-process server cannot crash or hang on its own."""
         return "", ""
 
     def rest(self) -> None:
-        """Nobody else waits for it."""
+        """Do nothing, because no other client shares this server."""
 
     def stop(self) -> None:
-        """Nothing runs."""
+        """Do nothing, because there is no process to stop."""

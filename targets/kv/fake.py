@@ -1,6 +1,6 @@
-"""fakeredis as a server: what it does without a network, and how its own TCP server does that.
+"""Adapters that run fakeredis as a server, either without a network or through its TCP server.
 
-That server looks for input a hundred times in a second: it gets the dialogs that need a network.
+The TCP server polls for input only a hundred times per second, so it is used sparingly.
 """
 
 from __future__ import annotations
@@ -22,17 +22,18 @@ from fuzzfarm.targets.kv.talk import KINDS, Closed, Line, Refusal, Reply, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WISHES: Final = {"server_type": "redis", "server_version": (7, 2), "version": (7,)}
-"""Version that a fake is told to be, as far as the release can be told."""
+"""The server type and version that fakeredis should emulate, if its release has these options."""
 
 
 MOMENT_S: Final = 0.002
-"""Wall seconds for which a thread of the fake waits for its client, before it looks elsewhere."""
+"""The wall-clock seconds for which a fakeredis thread waits for input before it polls again."""
 
 
 class _Heard:
-    """Lines of a client, for a thread of the fake. Some releases ask for them again and again as
-    fast as they can, also when the client is gone: here they wait a moment, and the end is an
-    error, which they understand.
+    """A wrapper around the input stream of a fakeredis handler thread, which prevents busy loops.
+
+    Some releases poll for input as fast as they can, even after the client has left. This wrapper
+    waits briefly, and raises an error at the end of the stream, which makes them stop.
     """
 
     def __init__(self, file: Any, connection: socket.socket) -> None:
@@ -40,12 +41,13 @@ class _Heard:
         self._connection = connection
 
     def readline(self, *size: int) -> bytes:
-        """The next line, empty when none has come yet. EOFError behind the last one."""
+        """Return the next line, or empty bytes if none has arrived. Raise EOFError at the end."""
         line: bytes = self._file.readline(*size)
         if line or not select.select([self._connection], [], [], MOMENT_S)[0]:
             return line
         if not self._connection.recv(1, socket.MSG_PEEK):
-            self._connection.shutdown(socket.SHUT_WR)  # or the fake sends our error as a reply
+            # Or fakeredis would send the error as a reply.
+            self._connection.shutdown(socket.SHUT_WR)
             raise EOFError("the client is gone")
         return bytes(self._file.readline(*size))
 
@@ -54,7 +56,7 @@ class _Heard:
 
 
 def _ending(handler: Any) -> Any:
-    """The class of request handlers, whose threads end with their clients."""
+    """Return a subclass of the request handler whose thread ends when its client disconnects."""
 
     def setup(self: Any) -> None:
         handler.setup(self)
@@ -64,13 +66,14 @@ def _ending(handler: Any) -> Any:
 
 
 class TcpFake:
-    """The TCP server of fakeredis, in a thread of this process."""
+    """The TCP server of fakeredis, running in a thread of this process."""
 
     def __init__(self, server_class: Callable[..., Any]) -> None:
         self._server = server_class((HOST, 0), **_known(server_class))
         self._server.RequestHandlerClass = _ending(self._server.RequestHandlerClass)
-        self._server.handle_error = lambda *_: None  # it may want to tell that to its client
-        # Its clients are this process's own: nobody has to wait for them.
+        # A handler may fail while it reports an error to its client.
+        self._server.handle_error = lambda *_: None
+        # All clients belong to this process, so shutdown need not wait for their threads.
         self._server.daemon_threads, self._server.block_on_close = True, False
         self._thread = threading.Thread(
             target=self._server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True
@@ -80,20 +83,20 @@ class TcpFake:
 
     @property
     def port(self) -> int:
-        """Number of its TCP port on 127.0.0.1."""
+        """The server's TCP port on 127.0.0.1."""
         port: int = self._server.server_address[1]
         return port
 
-    def ended(self, patience_s: float = 0.0) -> int | None:  # noqa: ARG002 - it never waits
-        """1 when its thread ended."""
+    def ended(self, patience_s: float = 0.0) -> int | None:  # noqa: ARG002 - this never waits
+        """Return 1 if the server thread has ended, and None otherwise."""
         return None if self._thread.is_alive() else 1
 
-    def last_words(self, lines: int = 5) -> str:  # noqa: ARG002 - there are none
-        """Nothing: what it prints goes to the log of the job."""
+    def last_words(self, lines: int = 5) -> str:  # noqa: ARG002 - there is no output
+        """Return an empty string, because the server's output goes to the job's log."""
         return ""
 
     def stop(self) -> None:
-        """Take no more connections, and end those that there are."""
+        """Stop the server and close its listening socket."""
         self._stopping()
 
 
@@ -103,7 +106,7 @@ def _stop(server: Any) -> None:
 
 
 class _Direct:
-    """The socket of a fake connection, to which commands are sent as bytes; replies are objects."""
+    """A connection through a fakeredis socket, which takes bytes and returns Python objects."""
 
     resp3 = False
 
@@ -111,11 +114,11 @@ class _Direct:
         self._socket = fake
 
     def send(self, data: bytes) -> None:
-        """Run the commands. What escapes from them is the fake's own error."""
+        """Run the commands in `data`. Exceptions from fakeredis propagate and count as crashes."""
         self._socket.sendall(data)
 
     def read(self) -> Reply:
-        """The next reply; Closed when none waits."""
+        """Return the next reply. Raise Closed if there is none."""
         try:
             return _plain(self._socket.responses.get_nowait())
         except queue.Empty:
@@ -123,7 +126,7 @@ class _Direct:
 
 
 class DirectFake:
-    """The fake without a network: many times as fast, and all that releases before 2.25 have."""
+    """fakeredis without a network. This is much faster, and releases before 2.25 have no server."""
 
     def __init__(self, module: Any) -> None:
         self._module = module
@@ -131,14 +134,14 @@ class DirectFake:
         self._pool: Any = None
 
     def talk(self, speaker: int) -> Connection:
-        """The connection of a speaker."""
+        """Return the connection with this number, and open it if necessary."""
         found = self._talks.get(speaker)
         if found is None:
             if self._pool is None:
                 self._pool = self._client().connection_pool
                 self._pool.connection_kwargs |= _about()
-            # The pool itself would count connections, and refuse them from the 100th on. Their own
-            # `connect` would negotiate a protocol first, which old releases do not know.
+            # The pool is bypassed because it rejects connections from the 100th on. `connect` is
+            # bypassed because it negotiates a protocol, which old releases do not support.
             made = self._pool.connection_class(**self._pool.connection_kwargs)
             found = self._talks[speaker] = _Direct(made._connect())
         return found
@@ -147,48 +150,51 @@ class DirectFake:
         server = self._server()
         try:
             return self._module.FakeStrictRedis(server=server, protocol=2)
-        except TypeError:  # before redis-py 5, which speaks nothing else
+        except TypeError:  # before redis-py 5, which supports only RESP2
             return self._module.FakeStrictRedis(server=server)
 
     def _server(self) -> Any:
         return self._module.FakeServer(**_known(self._module.FakeServer))
 
     def hang_up(self, speaker: int) -> None:
-        """Forget the connection of a speaker."""
+        """Drop the connection with this number."""
         self._talks.pop(speaker, None)
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command."""
+        """Send one command and return its reply."""
         talk = self.talk(0)
         talk.send(encode(words))
         return talk.read()
 
     def clear(self) -> None:
-        """Begin with another fake: what escaped from the last one may have left it locked."""
+        """Switch to a new fake server, because an exception may have left the old one locked."""
         self._talks.clear()
         if self._pool is not None:
             self._pool.connection_kwargs["server"] = self._server()
 
     def examine(self) -> tuple[str, str]:
-        """Nothing can be wrong with it: it is in this process."""
+        """Report no failure, because an in-process server cannot crash or hang on its own."""
         return "", ""
 
     def rest(self) -> None:
-        """Nobody else waits for it."""
+        """Do nothing, because no other client shares this server."""
 
     def stop(self) -> None:
-        """Nothing runs."""
+        """Do nothing, because there is no process to stop."""
 
 
 def _about() -> dict[str, Any]:
-    """What a connection says of redis-py, where it does: or each looks for its version among all
-    packages, which takes 28 ms."""
+    """Return a shared `driver_info` option for connections, if this redis-py has one.
+
+    Without it, each connection looks up the version of redis-py, which takes 28 ms.
+    """
     about = getattr(importlib.import_module("redis"), "DriverInfo", None)
     return {} if about is None else {"driver_info": about()}
 
 
 def servers() -> tuple[Server, Server | None]:
-    """fakeredis as it is installed: without a network, and over TCP if it has a server."""
+    """Return the installed fakeredis without a network, and its TCP server or None if it has
+    none."""
     module = importlib.import_module("fakeredis")
     server_class = getattr(module, "TcpFakeServer", None)
     if server_class is None:
@@ -197,14 +203,14 @@ def servers() -> tuple[Server, Server | None]:
     def start() -> Process:
         try:
             return TcpFake(server_class)
-        except Exception as error:  # of any class: a fake that does not start is a crash
+        except Exception as error:  # any failure of fakeredis to start is a crash
             raise Violation("kv: the server does not start", repr(error)) from error
 
     return DirectFake(module), Private("the server", start, settings=())
 
 
 def _known(callable_: Callable[..., Any]) -> dict[str, Any]:
-    """The wishes that this release has parameters for."""
+    """Return the entries of `WISHES` that `callable_` accepts as parameters."""
     parameters: dict[str, Any] = {}
     with contextlib.suppress(TypeError, ValueError):
         parameters = dict(inspect.signature(callable_).parameters)
@@ -212,7 +218,7 @@ def _known(callable_: Callable[..., Any]) -> dict[str, Any]:
 
 
 def _plain(reply: Any) -> Reply:
-    """An object of the fake as a reply of the protocol."""
+    """Convert a fakeredis reply object to a `Reply`."""
     match type(reply).__name__:
         case "SimpleString":
             return Line(reply.value)
@@ -233,9 +239,9 @@ def _plain(reply: Any) -> Reply:
 
 
 def _refusal(error: Exception) -> Refusal:
-    """An error of redis-py as the reply that it was made of: it leaves out the words that it knows.
+    """Convert a redis-py ResponseError back to an error reply, restoring the code that it strips.
 
-    What is none of its errors is raised.
+    Any other exception is raised.
     """
     redis: Any = importlib.import_module("redis")
     if not isinstance(error, redis.ResponseError):

@@ -29,11 +29,11 @@ _DECLARE: Final = f"set free_memory_mib in [{TABLE}.NAME]"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Headroom:
-    """Free memory of a server, and the words for a load that does not fit into it."""
+    """The free memory of a server, and the parts of the message for a load that does not fit."""
 
     free_bytes: float
     risk: str
-    """Consequence of too much load, as a predicate."""
+    """The consequence of too much load, as a verb phrase such as "evict your keys"."""
     reason: str
     fix: str
     is_known: bool = True

@@ -1,7 +1,8 @@
-"""A store of yours in its own words: a few functions, and the checks of this target drive it.
+"""Adapts a Python key-value store to the `kv` checks through a few functions.
 
-What a store has no function for is left out. Every client opens the store for itself, so that many
-can use it at once. The store may hold other data: every key gets the prefix of this process.
+Commands for which the store has no function are skipped. Each client opens the store separately, so
+that clients can run concurrently. The store may hold other data, because every key gets this
+process's prefix.
 """
 
 from __future__ import annotations
@@ -20,23 +21,26 @@ OK: Final = Line(b"OK")
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Store:
-    """One client's functions. Keys and values are bytes."""
+    """The functions of one client of your store. Keys and values are bytes."""
 
     get: Callable[[bytes], bytes | None]
-    """The value of a key; None when it is not there."""
+    """A function that returns the value of a key, or None if the key does not exist."""
     put: Callable[[bytes, bytes], object]
-    """Give a key a value, which lasts."""
+    """A function that stores a value under a key, without an expiry."""
     delete: Callable[[bytes], object]
-    """Remove a key, if it is there."""
+    """A function that removes a key if it exists."""
     add: Callable[[bytes, int], int] | None = None
-    """Add to the number of a key, which is 0 where nothing is; the new one. ValueError when the key
-    holds no number, or when the new one would leave 64 bits."""
+    """A function that adds to a counter and returns the new value.
+
+    A missing key counts as 0. It must raise ValueError if the value is not an integer or the result
+    does not fit in 64 bits.
+    """
     expire: Callable[[bytes, float], object] | None = None
-    """Let a key that is there end in so many seconds."""
+    """A function that makes an existing key expire after the given number of seconds."""
 
 
 class Own:
-    """The subject of a target of yours. `open_store` gives a client of its own each time."""
+    """The subject for your own store. Each call of `open_store` must return a new client."""
 
     def __init__(self, open_store: Callable[[], Store]) -> None:
         self._open = open_store
@@ -50,7 +54,8 @@ class Own:
         return found
 
     def ask(self, *words: bytes, client: int = 0) -> Reply:
-        """Answer of the store to a command, in the words of Redis."""
+        """Run a Redis command with the store's functions, and return the result as a Redis
+        reply."""
         try:
             return self._answer(self.client(client), *words)
         except ValueError as error:

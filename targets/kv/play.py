@@ -1,8 +1,8 @@
-"""Plays a dialog to a server: every command with what shows at once that something went wrong.
+"""Sends a command sequence to a server, with extra commands that expose errors immediately.
 
-After each command goes a marker (see `markers`), so that a missing reply, or one too many,
-is seen there and not ten commands later. Behind a write the keys that it names are looked at: most
-bugs answer well, and leave a wrong key behind.
+A marker (see `markers`) follows each command, so a missing or extra reply is noticed at the command
+that caused it. After a write, the keys that it names are inspected, because most bugs send the
+right reply but store the wrong data.
 """
 
 from __future__ import annotations
@@ -21,80 +21,84 @@ from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Reply, encode
 from fuzzfarm.targets.kv.values import NAMES
 
 MOST_LOOKED_AT: Final = 3
-"""Keys of a command that are looked at."""
+"""The maximum number of keys that are inspected after one command."""
 MOST_REPLIES: Final = 20
-"""Replies to one command after which no more are read."""
+"""The maximum number of extra replies that are read while waiting for a marker."""
 MOST_HUNG: Final = 2
-"""Commands in a row without a reply in time, each of them some seconds, behind which none is
-expected."""
+"""The number of consecutive timeouts after which no more replies are awaited.
+
+Each takes seconds.
+"""
 UNANSWERED: Final = "no reply in time"
 LENGTHS: Final[Mapping[bytes, bytes]] = {
     **{b"s": b"STRLEN", b"h": b"HLEN", b"l": b"LLEN", b"t": b"SCARD", b"z": b"ZCARD"},
     **{b"x": b"XLEN", b"p": b"STRLEN"},
 }
-"""First letter of a key → the command that tells its length."""
+"""The command that returns the length of a key, by the first letter of the key's name."""
 LOOKS: Final = (b"EXISTS", b"TYPE", b"PTTL")
-"""Question about each key behind a write, before that for its length."""
+"""The commands that inspect each key after a write. The command for its length follows them."""
 _OPENS: Final = (b"MULTI",)
 _ENDS: Final = (b"EXEC", b"DISCARD")
 
 
 class Connection(Protocol):
-    """Speaker of a dialog: what is said by one client, and heard."""
+    """One client connection to a server."""
 
     resp3: bool
-    """Whether a frame came that only RESP3 has."""
+    """Whether a frame of a RESP3-only type has been received."""
 
     def send(self, data: bytes) -> None:
-        """Send bytes. Closed or Hung."""
+        """Send bytes, or raise Closed or Hung."""
 
     def read(self) -> Reply:
-        """The next reply. Closed, Hung or Malformed."""
+        """Return the next reply, or raise Closed, Hung or Malformed."""
 
 
 class Server(Protocol):
-    """Server that a dialog is played to."""
+    """A server to which command sequences can be sent."""
 
     def talk(self, speaker: int) -> Connection:
-        """The connection of a speaker, opened when first needed."""
+        """Return the connection with this number, and open it if necessary."""
 
     def hang_up(self, speaker: int) -> None:
-        """Close the connection of a speaker; the next `talk` is another one."""
+        """Close the connection with this number. The next `talk` opens a new one."""
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command, over a connection that no dialog uses."""
+        """Send one command on the control connection and return its reply."""
 
     def clear(self) -> None:
-        """Empty it. Violation when it is dead."""
+        """Remove the keys that the checks use. Raise Violation if the server has crashed."""
 
     def examine(self) -> tuple[str, str]:
-        """Fault of the server itself, empty for none, and the last lines that it
-        printed."""
+        """Return how the server has failed, or "" if it is healthy, and its last output lines."""
 
     def rest(self) -> None:
-        """Do nothing with it for a while."""
+        """Clean up after an input, because the server may not be used again soon."""
 
 
 @dataclasses.dataclass(slots=True)
 class Heard:
-    """Answer of a server to one command."""
+    """A server's response to one command."""
 
     reply: Reply = None
     trouble: str = ""
-    """Defect that is one whatever the reply should be, in words; empty: none."""
+    """A description of a failure that is wrong for any command, such as a timeout.
+
+    Empty if none.
+    """
     looks: list[Reply] = dataclasses.field(default_factory=list)
-    """Replies to `LOOKS` and the length, for each key."""
+    """The replies to the commands in `LOOKS` and to the length command, for each inspected key."""
     closed: bool = False
-    """The server closed the connection behind the reply."""
+    """Whether the server closed the connection at this command."""
     resp3: bool = False
-    """A frame came that only RESP3 has, for which nobody asked."""
+    """Whether the server sent a RESP3-only frame, although the client uses RESP2."""
     given_up: bool = False
-    """Nobody waited for the reply: a connection was lost, with a transaction on it."""
+    """Whether the reply was not read, because a connection that used a transaction was lost."""
 
 
 @dataclasses.dataclass(slots=True)
 class _Sent:
-    """A command whose reply was not read yet."""
+    """A command whose reply has not been read yet."""
 
     heard: Heard
     data: bytes
@@ -103,8 +107,11 @@ class _Sent:
 
 
 class Player:
-    """Plays one dialog. `writes` tells whether a command may change keys, `blocks` whether it may
-    wait; `prefix` goes before the names of keys."""
+    """Sends one command sequence to one server.
+
+    `writes` and `blocks` hold the names of the commands that may modify keys or block. `prefix` is
+    added to every key name.
+    """
 
     def __init__(
         self,
@@ -123,17 +130,17 @@ class Player:
         self._unread: dict[int, list[_Sent]] = {}
         self._buffers: dict[int, list[bytes]] = {}
         self._queued: dict[int, set[bytes]] = {}
-        """Speakers within a transaction, and the keys that it names."""
+        """For each connection with an open transaction, the keys that the transaction names."""
         self._waits: set[int] = set()
-        """Speakers whose last command may wait for another client."""
+        """The connections whose last command may block until another client acts."""
         self._transacts: set[int] = set()
-        """Speakers who began a transaction at any time."""
+        """The connections that have started a transaction at any point."""
         self._gave_up = False
         self._hung = 0
-        """Commands in a row that had no reply in time."""
+        """The number of consecutive commands that timed out."""
 
     def play(self, steps: Sequence[Step]) -> list[Heard]:
-        """Answers heard at each step; none at one where time passes."""
+        """Run the steps and return one response per step. The response to a wait is empty."""
         heard = []
         speaker = 0
         for number, step in enumerate(steps):
@@ -191,8 +198,10 @@ class Player:
             self._waits.discard(step.speaker)
 
     def _hear_all(self) -> None:
-        """Send what was said, and read all replies but that to a last command which waits: a server
-        with threads has done only what it has answered."""
+        """Send all buffered commands and read their replies, except for a final blocking command.
+
+        With a multithreaded server, only a reply proves that a command has been executed.
+        """
         for speaker, buffer in self._buffers.items():
             if buffer:
                 self._attempt(speaker, b"".join(buffer))
@@ -201,16 +210,18 @@ class Player:
             while len(unread) > (speaker in self._waits):
                 self._hear(speaker, unread)
             if unread:
-                # A reply to another client says that the server has read the command by now.
+                # A reply on another connection shows that the server has read the command.
                 self._server.ask(self._marker.command)
 
     def _attempt(self, speaker: int, data: bytes) -> None:
-        with contextlib.suppress(Closed):  # it is told where the first reply is missing
+        with contextlib.suppress(Closed):  # the first missing reply reports this
             self._server.talk(speaker).send(data)
 
     def _hear(self, speaker: int, unread: list[_Sent]) -> None:
-        """Read the replies to the oldest command. Nobody waits any more for a server that hangs on
-        one connection after the other."""
+        """Read the replies that belong to the oldest pending command.
+
+        After `MOST_HUNG` consecutive timeouts, record a timeout without waiting.
+        """
         sent = unread.pop(0)
         heard, got = sent.heard, False
         if self._hung == MOST_HUNG:
@@ -218,7 +229,7 @@ class Player:
             return
         try:
             talk = self._server.talk(speaker)
-            talk.resp3 = False  # a connection outlives a dialog
+            talk.resp3 = False  # the connection is reused between inputs
             heard.reply = talk.read()
             got = True
             if sent.mark:
@@ -240,12 +251,15 @@ class Player:
         self._queued.pop(speaker, None)
         if speaker in self._transacts:
             self._give_up()
-        elif heard.closed and unread:  # what came behind was not read by the server
+        elif heard.closed and unread:  # the server did not read the later commands
             self._attempt(speaker, b"".join([later.data for later in unread]))
 
     def _give_up(self) -> None:
-        """End the dialog. On a new connection, its rest would be within a transaction where it is
-        not meant to be, and might leave one open for the next dialog."""
+        """Abandon the sequence and close its connections.
+
+        On a new connection, the remaining commands would run in the wrong transaction state, and
+        might leave a transaction open for the next input.
+        """
         self._gave_up = True
         for speaker, unread in self._unread.items():
             self._server.hang_up(speaker)
@@ -254,7 +268,7 @@ class Player:
 
 
 def _to_the_mark(talk: Connection, marker: markers.Marker, mark: bytes, heard: Heard) -> None:
-    """Read up to the reply to the marker after the command."""
+    """Read up to the marker's reply, and record whether the command had no reply or several."""
     if marker.is_reply(heard.reply, mark):
         heard.reply, heard.trouble = None, "no reply"
         return

@@ -7,7 +7,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.leftovers import is_abandoned, worker_tag
 
 OWN: Final = b"fuzzfarm:"
-"""Start of the prefixes of all workers."""
+"""The common start of the key prefixes of all workers."""
 
 
 def key_prefix() -> bytes:

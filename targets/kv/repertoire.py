@@ -1,7 +1,7 @@
-"""Commands that a worker's dialogs are made of: those of the judge that the subject has as well.
+"""The commands from which a worker generates inputs: those that both oracle and subject support.
 
-A process has one subject, and grammars have no other parameter than chance: hence one repertoire in
-a process. It is asked from the judge when first needed.
+The repertoire is global, because a process has one subject and a grammar receives nothing but its
+random decisions. The oracle server is queried on first use.
 """
 
 from __future__ import annotations
@@ -14,31 +14,31 @@ from typing import Final
 from fuzzfarm.targets.kv.commands import Argument, Command, command_of
 
 LEAST: Final = 0.1
-"""Share of its turns that every command gets."""
+"""The lowest probability with which a chosen command is kept."""
 EXHAUSTED: Final = 40
-"""Dialogs that failed at a command, after which it promises no more than others."""
+"""The number of failures at a command after which it is no longer favoured as the last step."""
 SORTED: Final = dict.fromkeys(("SORT", "SORT_RO"), ("list", "set", "sorted-set"))
-"""Commands that servers call generic, and the groups whose values they are for."""
+"""The generic commands that are also generated for specific data types, and those types."""
 
 
 @dataclasses.dataclass(slots=True)
 class Repertoire:
-    """Commands by name, what the subject does not have, and what was told of it."""
+    """The oracle's commands by name, with the subject's gaps and the failures found so far."""
 
     commands: dict[str, Command]
     version: tuple[int, ...] = ()
-    """Version of the subject; newer arguments are not sent. Empty: all are."""
+    """The subject's version. Newer commands and arguments are not sent. If empty, all are sent."""
     lacks: set[str] = dataclasses.field(default_factory=set)
-    """Names of commands that the subject said it does not know."""
+    """The names of the commands that the subject has rejected as unknown."""
     told: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
-    """Name of a command → dialogs that failed at it."""
+    """For each command name, the number of inputs that failed at that command."""
     confirmed: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
-    """Name of a difference → dialogs that showed it."""
+    """For each name of a difference, the number of inputs that reproduced it."""
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
     _options: dict[str, dict[bytes, bool]] = dataclasses.field(default_factory=dict)
 
     def of(self, group: str) -> tuple[Command, ...]:
-        """The commands of a group that the subject has."""
+        """Return the commands of a group that the subject supports."""
         found = self._groups.get(group)
         if found is None:
             found = self._groups[group] = tuple(
@@ -51,12 +51,12 @@ class Repertoire:
         return found
 
     def has(self, words: Sequence[bytes]) -> bool:
-        """Whether the subject has the command that these words begin with."""
+        """Return whether the subject supports the command that `words` invokes."""
         command = command_of(words, self.commands)
         return command is not None and command.name not in self.lacks and self.is_old(command.since)
 
     def options(self, command: Command) -> Mapping[bytes, bool]:
-        """Word of each option of a command → whether the subject is new enough for it."""
+        """Map each option keyword of a command to whether the subject is new enough for it."""
         if command.name not in self._options:
             self._options[command.name] = dict(sorted(self._tokens(command.arguments, True)))
         return self._options[command.name]
@@ -69,29 +69,35 @@ class Repertoire:
             yield from self._tokens(argument.parts, is_taken)
 
     def is_old(self, since: tuple[int, ...]) -> bool:
-        """Whether the subject is as new as this."""
+        """Return whether a feature that was added in version `since` is old enough for the
+        subject."""
         return not self.version or since <= self.version
 
     def takes(self, argument: Argument) -> bool:
-        """Whether the subject is new enough for an argument."""
+        """Return whether the subject is new enough for an argument."""
         return self.is_old(argument.since)
 
     def lack(self, name: str) -> None:
-        """Leave out a command from now on."""
+        """Record that the subject lacks a command, so that it is no longer generated."""
         if name not in self.lacks:
             self.lacks.add(name)
             self._groups.clear()
 
     def promise(self, command: Command) -> int:
-        """Weight of a command as the last of a dialog: bugs are where options are, and beside other
-        bugs."""
+        """Return the weight of a command as the last step of an input.
+
+        Bugs are more likely in commands with many options, and in commands that have already
+        failed.
+        """
         optional = sum(one.optional and not one.token for one in command.arguments)
         weight = 1 + 2 * min(len(self.options(command)) + optional, 3)
         return 2 * weight if 0 < self.told[command.name] < EXHAUSTED else weight
 
     def interest(self, name: str) -> float:
-        """Share of its turns that a command still gets: it has less of them with each dialog that
-        failed at it, and hid what came behind."""
+        """Return the probability of keeping a chosen command in the middle of an input.
+
+        It falls with each failure at that command, because a failure hides the steps after it.
+        """
         return max(1 / (1 + self.told[name]), LEAST)
 
 
@@ -99,7 +105,7 @@ _current: Repertoire | None = None
 
 
 def _nothing() -> Repertoire:
-    """Repertoire without commands, until `offer` is called."""
+    """Return an empty repertoire, which is used until `offer` is called."""
     return Repertoire({})
 
 
@@ -107,14 +113,14 @@ _make: Callable[[], Repertoire] = _nothing
 
 
 def offer(make: Callable[[], Repertoire]) -> None:
-    """Say how the repertoire of this process is made."""
+    """Set the function that builds this process's repertoire on first use."""
     global _current, _make
     _current, _make = None, make
 
 
 def current() -> Repertoire:
-    """The repertoire of this process."""
-    global _current  # noqa: PLW0603 - one subject in a process
+    """Return the repertoire of this process, and build it if necessary."""
+    global _current  # noqa: PLW0603 - a process has only one subject
     if _current is None:
         _current = _make()
     return _current

@@ -1,7 +1,7 @@
-"""Commands of a dialog that are sent: those on data that the judge describes, if servers can agree.
+"""Filters a command sequence down to data commands on which correct servers must agree.
 
-Dialogs are bytes that anything may have changed: this is the guard behind which no command
-administers, dials out, or waits for ever.
+Inputs are arbitrary mutated bytes. This filter ensures that no command administers the server,
+connects to another host or blocks forever.
 """
 
 from __future__ import annotations
@@ -16,40 +16,48 @@ from fuzzfarm.targets.kv.commands import Command, command_of
 from fuzzfarm.targets.kv.dialog import MAX_WAITS, Send, Step, Wait, life_ms, lives_ms
 
 MOST_S: Final = 0.02
-"""Seconds that a command may wait for another client."""
+"""The longest timeout that a blocking command may have, in seconds."""
 MOST_MS: Final = 30
-"""Longest life, in milliseconds, whose end is waited for."""
+"""The longest time to live, in milliseconds, for whose expiry an input waits."""
 MOST_WAITING: Final = 5
-"""Commands of a dialog that may wait."""
+"""The maximum number of blocking commands in one input."""
 CLOSE_MS: Final = 1000
-"""Milliseconds within which two ends may come in any order: some are told in whole seconds."""
+"""The distance in milliseconds within which two expiry times have no reliable order.
+
+Some are given in whole seconds.
+"""
 _ALONE: Final = ("MULTI", "EXEC", "DISCARD")
-"""Commands without arguments."""
+"""The transaction commands that take no arguments."""
 _COMPARES: Final = frozenset({b"GT", b"LT"})
-"""Options with which an end is set only when it is later, or earlier, than the one there is."""
+"""The options that set an expiry only if it is later, or earlier, than the current one."""
 _FIRST: Final = (b"BLMPOP", b"BZMPOP")
-"""Blocking commands whose first argument says how long they wait; of the others it is the last,
-or follows BLOCK."""
+"""The blocking commands whose timeout is the first argument.
+
+In all others it is the last argument or follows BLOCK.
+"""
 _READS: Final = (b"XREAD", b"XREADGROUP")
-"""Commands that wait only with BLOCK."""
+"""The commands that block only with the BLOCK option."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Said:
-    """A step that is sent, and what is known of its command."""
+    """A step that may be sent, with the description of its command."""
 
     step: Send
     command: Command
 
     @property
     def waits(self) -> bool:
-        """Whether its reply may wait for another client."""
+        """Whether the step may block until another client acts."""
         return self.command.blocks and may_wait(self.step.words)
 
 
 def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Step | Said]:
-    """The steps that may be sent. What ends within a dialog has ended before the next command:
-    whether that comes in time is chance."""
+    """Return the steps that may be sent, with blocking timeouts shortened.
+
+    A wait is added after each short time to live. Otherwise the next command would race with the
+    expiry.
+    """
     found: list[Step | Said] = []
     opened: set[int] = set()
     lives: list[int] = []
@@ -62,9 +70,10 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
         if command is None or _is_chance(command, step.words) or _leaves(command, step.words):
             continue
         if command.name in _ALONE and len(step.words) > 1:
-            continue  # it neither begins nor ends a transaction then, which whoever plays it counts
+            # The server would reject it, but `Player` would count it as a transaction boundary.
+            continue
         if command.name in ("MULTI", "WATCH") and step.speaker in opened:
-            continue  # Valkey 9 gives up the transaction then, older servers go on
+            continue  # Valkey 9 aborts the transaction here, whereas older servers continue it
         if command.name == "MULTI":
             opened.add(step.speaker)
         elif command.name in ("EXEC", "DISCARD"):
@@ -78,7 +87,7 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
         if _COMPARES & {word.upper() for word in words[3:]} and any(
             abs(one - other) <= CLOSE_MS for one in asked for other in lives
         ):
-            continue  # which of the two ends is the later one is chance
+            continue  # timing would decide which of the two expiry times is later
         lives += asked
         ends_ms = life_ms(words)
         ends += ends_ms > 0
@@ -91,22 +100,22 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
 
 
 def _is_chance(command: Command, words: Sequence[bytes]) -> bool:
-    """Whether two right servers may leave different things behind."""
+    """Return whether two correct servers may store different data after this command."""
     if command.name in BY_CHANCE:
         return EVERYTHING not in words[2:3]
-    if command.name == "SORT":  # texts that are equal by what they are sorted by have no order
+    if command.name == "SORT":  # ties between sort keys have no defined order
         return {b"BY", b"ALPHA", b"STORE"} <= {word.upper() for word in words}
-    # An entry that is named by the time; and as many go as suits the form in memory.
+    # `*` takes an entry ID from the clock, and `~` trims according to the internal encoding.
     return command.name in ("XADD", "XTRIM") and bool({b"*", b"~"} & {*words})
 
 
 def _leaves(command: Command, words: Sequence[bytes]) -> bool:
-    """Whether a command writes to another database."""
+    """Return whether a command writes to another database."""
     return command.name == "COPY" and any(word.upper().startswith(b"DB") for word in words[3:])
 
 
 def may_wait(words: Sequence[bytes]) -> bool:
-    """Whether a command that can wait does so: some do only when they are told to."""
+    """Return whether a blocking command blocks with these arguments. Stream reads need BLOCK."""
     return words[0].upper() not in _READS or any(map(_is_block, words))
 
 
@@ -116,7 +125,7 @@ def _is_block(word: bytes) -> bool:
 
 
 def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
-    """The words of a blocking command, which waits for a moment at most."""
+    """Return a blocking command with its timeout limited to `MOST_S`."""
     changed = list(words)
     if words[0].upper() in _READS:
         for place, word in enumerate(words[:-1], 1):
@@ -130,11 +139,11 @@ def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
 
 
 def _at_most(word: bytes, unit: int) -> bytes:
-    """The time to wait, or `MOST_S` in place of a longer one."""
+    """Limit a timeout to `MOST_S`, also if it is 0 (forever). `unit` is its units per second."""
     try:
         wait = float.fromhex(word.decode()) if word[:2].lower() == b"0x" else float(word)
     except (ValueError, OverflowError):
         if word[:3] != b"now":
-            return word  # it is refused
-        wait = 0.0  # a moment becomes a number: decades
+            return word  # the server rejects this timeout
+        wait = 0.0  # `now+...` would become a Unix time, which is a timeout of decades
     return word if 0 < wait <= MOST_S * unit or wait < 0 else b"%g" % (MOST_S * unit)

@@ -1,4 +1,4 @@
-"""The reference server as a program, which serves 127.0.0.1 until it is told to end.
+"""The reference server as a program, which listens on 127.0.0.1 until SIGTERM or SIGINT.
 
     python -m fuzzfarm.targets.kv.server CONFIG [--port PORT] [--fault NAME]
 
@@ -26,46 +26,45 @@ from fuzzfarm.targets.resp.reference import Decoder
 from fuzzfarm.targets.toolkit import faults
 
 HIGH_BYTES: Final = 1 << 20
-"""Replies that wait for a client before no more of its commands are read."""
+"""The size of a client's unsent replies above which the server stops reading its commands."""
 
 
 class Connection(asyncio.Protocol):
-    """One client. Commands that came together are answered together."""
+    """One client connection. Commands that arrive together are answered together."""
 
     def __init__(self, tenants: Tenants) -> None:
         self._session = Session(tenants)
         self._transport: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Begin to serve."""
-        assert isinstance(transport, asyncio.Transport)  # asked for TCP
+        """Store the transport and limit its write buffer."""
+        assert isinstance(transport, asyncio.Transport)  # the server listens on TCP
         transport.set_write_buffer_limits(HIGH_BYTES)
         self._transport = transport
 
     def data_received(self, data: bytes) -> None:
-        """Answer what came."""
-        assert self._transport is not None  # nothing comes before the connection
+        """Run the received commands and send their replies."""
+        assert self._transport is not None  # `connection_made` has run
         self._transport.write(self._session.receive(data))
         if self._session.closed:
             self._transport.close()
 
     def pause_writing(self) -> None:
-        """A client that does not read its replies is not served any further."""
+        """Stop reading commands from a client that does not read its replies."""
         if self._transport is not None:
             self._transport.pause_reading()
 
     def resume_writing(self) -> None:
-        """It reads again."""
+        """Resume reading commands once the client has read its replies."""
         if self._transport is not None:
             self._transport.resume_reading()
 
 
 class Racing(Connection):
-    """A client whose INCR and SETNX look now and write later: others come between. Each planted
-    bug has one of them."""
+    """A connection with an injected race: INCR or SETNX reads now and writes later."""
 
     def data_received(self, data: bytes) -> None:
-        """Answer what came, the racing command two turns of the loop later."""
+        """Run the received commands, but delay the racy write by two event loop iterations."""
         frames = Decoder().feed(data)
         words = [item.data for item in getattr(frames[0], "items", ())] if len(frames) == 1 else []
         name = words[0].upper() if words else b""
@@ -77,7 +76,7 @@ class Racing(Connection):
         loop.call_soon(loop.call_soon, self._write_late, words, before)
 
     def _write_late(self, words: Sequence[bytes], before: Reply) -> None:
-        assert self._transport is not None  # it was connected a moment ago
+        assert self._transport is not None  # `connection_made` has run
         reply: Reply = 0
         if words[0].upper() == b"INCR":
             number = before if isinstance(before, bytes) and before.isdigit() else b"0"
@@ -90,15 +89,16 @@ class Racing(Connection):
 
 
 class Careless(Connection):
-    """A client whose bytes are taken for what they should be: each planted bug has another way."""
+    """A connection with an injected bug in its handling of oversized or fragmented frames."""
 
     def __init__(self, tenants: Tenants) -> None:
         super().__init__(tenants)
         self._is_cut = False
 
     def data_received(self, data: bytes) -> None:
-        """Answer what came, if it is whole and modest."""
-        assert self._transport is not None  # nothing comes before the connection
+        """Run the received commands, unless they trigger the injected crash, hang or double
+        reply."""
+        assert self._transport is not None  # `connection_made` has run
         if faults.on("count-kills") and _TOO_MANY.search(data):
             print("assertion failed: a frame has fewer words than that", flush=True)
             os.abort()
@@ -139,7 +139,7 @@ async def _reap(tenants: Tenants, pause_s: float) -> None:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Exit code: 0 when it was told to end, 2 for wrong use."""
+    """Run the server. Return exit code 0 after a signal, or 2 for an invalid configuration."""
     parser = argparse.ArgumentParser("fuzzfarm.targets.kv.server", description=__doc__)
     parser.add_argument("config", help="a JSON file, or JSON: see configuration.py")
     parser.add_argument("--port", type=int, help="instead of the configured one")

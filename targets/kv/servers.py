@@ -1,4 +1,4 @@
-"""Servers that dialogs are played to: private ones of this process, and one that runs already."""
+"""Starts and monitors private servers, and pairs the server under test with the oracle server."""
 
 from __future__ import annotations
 
@@ -25,52 +25,53 @@ PLAIN: Final = (
     *("--bind", HOST, "--save", "", "--appendonly", "no"),
     *("--daemonize", "no", "--loglevel", "warning"),
 )
-"""Arguments of a server that writes no file."""
+"""The command-line arguments for a loopback server that writes no files."""
 _FEW: Final = (
     *("hash-max-ziplist-entries", "zset-max-ziplist-entries", "set-max-intset-entries"),
     *("set-max-listpack-entries", "stream-node-max-entries"),
 )
-"""Settings that say how many entries a server keeps in its form for few ones."""
+"""The settings that limit how many entries a server keeps in a compact encoding."""
 Settings = Sequence[tuple[bytes, ...]]
-"""Commands that a server is told before anything else."""
+"""The commands that are sent to a server right after it starts."""
 SETTINGS: Final[Settings] = (
-    (b"CONFIG", b"SET", b"hz", b"500"),  # or a command that blocks for 10 ms lasts 100
-    (b"DEBUG", b"SET-ACTIVE-EXPIRE", b"0"),  # what has ended is there until somebody touches it
+    (b"CONFIG", b"SET", b"hz", b"500"),  # otherwise a 10 ms blocking timeout takes 100 ms
+    (b"DEBUG", b"SET-ACTIVE-EXPIRE", b"0"),  # expired keys stay until they are accessed
 )
-"""Settings of every private server, so that a moment is enough for what usually takes long."""
+"""The settings of every private Redis or Valkey, which let short inputs test timeouts and
+expiry."""
 SMALL: Final[Settings] = (
     *SETTINGS,
     *((b"CONFIG", b"SET", name.encode(), b"4") for name in _FEW),
 )
-"""Settings of a subject beside those: its forms in memory change within a dialog."""
+"""The settings of a subject. Its compact encodings are small, so short inputs outgrow them."""
 DYING_S: Final = 10.0
-"""Wall seconds that a server has to die once it takes no more connections."""
+"""The wall-clock seconds to wait for a server to exit once it stops accepting connections."""
 LATE: Final = "dialogs given up: a server was late"
-"""Remark in place of a verdict: the machine may have stood still, or was busy."""
+"""The remark for an input without a verdict, because the machine was busy or suspended."""
 SLOW: Final = "a server did not reply within 5 s: see whether it hangs or the machine is overloaded"
 FORKED: Final = (7, 2, 4)
-"""The last release of Redis that Valkey has in common with it."""
+"""The Redis release from which Valkey was forked."""
 
 
 class Process(Protocol):
-    """Runner of a private server: a process, or a thread of this one."""
+    """The process, or the thread, that runs a private server."""
 
     @property
     def port(self) -> int:
-        """Number of its TCP port on 127.0.0.1."""
+        """The server's TCP port on 127.0.0.1."""
 
     def ended(self, patience_s: float = 0.0) -> int | None:
-        """The exit code; None when it still runs after so many seconds."""
+        """Return the exit code, or None if the server still runs after `patience_s` seconds."""
 
     def last_words(self, lines: int = 5) -> str:
-        """The last lines that it printed."""
+        """Return the last lines of the server's output."""
 
     def stop(self) -> None:
-        """End it."""
+        """Stop the server."""
 
 
 class Private(Speakers):
-    """A server of this process's own, started on the first call, and again when it died."""
+    """A server that belongs to this worker. It is started on first use and again after a crash."""
 
     def __init__(
         self, name: str, start: Callable[[], Process], settings: Settings = SETTINGS
@@ -83,37 +84,37 @@ class Private(Speakers):
 
     @property
     def port(self) -> int:
-        """Number of its TCP port on 127.0.0.1; it is started when it does not run."""
+        """The server's TCP port on 127.0.0.1. Reading this starts the server if necessary."""
         return self._running().port
 
     @property
     def pid(self) -> int | None:
-        """Id of its process; None when it is a thread of this one."""
+        """The server's process ID, or None if it runs in a thread of this process."""
         return getattr(self._running(), "pid", None)
 
     def also(self, settings: Settings) -> Private:
-        """Another server of this kind, with further settings."""
+        """Return a separate server of the same kind with additional settings."""
         return Private(self.name, self._start, (*self._settings, *settings))
 
     def ended(self, patience_s: float = 0.0) -> int | None:
-        """The exit code; None when it still runs after so many seconds, or was never started."""
+        """Return the exit code, or None if the server never started or outlives `patience_s`."""
         return None if self._process is None else self._process.ended(patience_s)
 
     def last_words(self, lines: int) -> str:
-        """The last lines that it printed, so many at most."""
+        """Return up to `lines` final lines of the server's output."""
         return "" if self._process is None else self._process.last_words(lines)
 
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
-        """Open a connection, to a new server if there is none."""
+        """Open a connection, and start the server first if necessary."""
         return Talk((HOST, self._running().port), patience_s)
 
     def forget(self) -> None:
-        """Start a server of this process's own when it needs one."""
+        """Drop the server inherited through a fork, so that this process starts its own."""
         super().forget()
         self._process = None
 
     def clear(self) -> None:
-        """Empty it. Violation when it is dead or does not answer; then the next one is another."""
+        """Remove all keys. If the server has crashed or hangs, stop it and raise Violation."""
         try:
             self.ask(b"FLUSHALL")
         except (Closed, Hung) as error:
@@ -123,14 +124,16 @@ class Private(Speakers):
                     raise Undecided(LATE, SLOW) from None
             except Undecided as nothing:
                 nothing.remark()
-                self.stop()  # the next one is empty
+                self.stop()  # its replacement starts empty
                 return
             raise Violation(f"kv: {self.name} {what or 'loses a connection'}", said) from None
 
     def examine(self) -> tuple[str, str]:
-        """Fault of the server itself, empty for none, and the last lines that it
-        printed. One that is dead or hangs is replaced. Undecided when somebody else ended or froze
-        it."""
+        """Return how the server has failed, or "" if it is healthy, and its last output lines.
+
+        A failed server is stopped, and replaced on next use. Raise Undecided if it was killed or
+        frozen from outside.
+        """
         process, pid = self._running(), self.pid
         said = process.last_words()
         if pid is not None and Patience(pid).look() == FROZEN:
@@ -150,10 +153,10 @@ class Private(Speakers):
         return what if code is None else f"died with exit code {code}", said
 
     def rest(self) -> None:
-        """Nobody else waits for it."""
+        """Do nothing, because no other client shares this server."""
 
     def stop(self) -> None:
-        """End it."""
+        """Close all connections and stop the server."""
         self.settle()
         self.hang_up_all()
         if self._process is not None:
@@ -167,16 +170,18 @@ class Private(Speakers):
         self._process = self._start()
         talk = Talk((HOST, self._process.port))
         for setting in self._settings:
-            talk.ask(*setting)  # what a release does not know, it refuses
+            talk.ask(*setting)  # older releases reject some settings, which is harmless
         talk.close()
         return self._process
 
 
 @contextlib.contextmanager
 def watched(*servers: Server) -> Iterator[None]:
-    """Context of a dialog with servers. Violation when one was lost by itself. When one was only
-    late, or somebody else did something to it, the summary of the run says so, and the dialog shows
-    nothing."""
+    """Monitor the servers during a block, and raise Violation if one of them crashes or hangs.
+
+    If a server was only slow, or was disturbed from outside, the block ends without a verdict and
+    the run's summary reports that.
+    """
     try:
         try:
             yield
@@ -193,7 +198,7 @@ def watched(*servers: Server) -> Iterator[None]:
 
 
 class Pair:
-    """The server under test, and the one that is right."""
+    """The server under test (`subject`) and the oracle server that is assumed correct (`judge`)."""
 
     def __init__(
         self,
@@ -202,15 +207,18 @@ class Pair:
         networked: Server | None,
         configured: Callable[[Mapping[str, Any]], Private] | None = None,
     ) -> None:
-        """`networked` is the same subject over a network, if it has one: maybe `subject` itself.
-        `configured` makes a server with settings of the reference."""
+        """Pair the servers, and make them the source of this process's command repertoire.
+
+        `networked` is the subject's TCP form, which may be `subject` itself, or None if it has
+        none. `configured` creates a reference server with the given settings.
+        """
         self.subject = subject
         self.judge = judge
         self.networked = networked
         self.configured = configured
         self.played_s = {False: 0.0, True: 0.0}
-        """Whether over the network → wall seconds that dialogs have taken."""
-        pair = weakref.ref(self)  # its servers end when nobody has it any more
+        """The wall-clock seconds spent on inputs over TCP (True) and on all others (False)."""
+        pair = weakref.ref(self)  # weak, so that the servers stop once the pair is unused
 
         def known() -> Repertoire:
             there = pair()
@@ -220,26 +228,26 @@ class Pair:
 
     @functools.cached_property
     def writes(self) -> frozenset[bytes]:
-        """First words of the commands that may change keys."""
+        """The first words of the commands that may modify keys."""
         known = repertoire.current().commands.values()
         return frozenset(command.words[0] for command in known if command.writes)
 
     @functools.cached_property
     def blocks(self) -> frozenset[bytes]:
-        """First words of the commands whose reply may wait for another client."""
+        """The first words of the commands that may block until another client acts."""
         known = repertoire.current().commands.values()
         return frozenset(command.words[0] for command in known if command.blocks)
 
     def _known(self) -> Repertoire:
-        """Commands that the judge describes, for a subject of its version."""
+        """Build the repertoire from the oracle's commands and the subject's version."""
         family, version = commands.version_of(self.subject.ask)
-        # Releases of Valkey go on counting where Redis 7.2 was: what is newer is its own.
+        # Valkey's versions continue from Redis 7.2, so newer numbers do not apply to Redis.
         known = version if family == "valkey" else min(version, FORKED)
         return Repertoire(commands.of_release(self.judge.ask), known)
 
 
 def answers(port: int) -> bool:
-    """Whether a server at this port answers PING."""
+    """Return whether a server on this port answers PING and has finished loading."""
     try:
         talk = Talk((HOST, port), 0.5)
         reply = talk.ask(b"PING")
@@ -250,12 +258,12 @@ def answers(port: int) -> bool:
 
 
 def redis(path: str) -> Callable[[], Process]:
-    """How to start a server of Redis's family that keeps nothing on the disk."""
+    """Return a function that starts the Redis or Valkey program at `path` without persistence."""
 
     def start() -> Process:
         try:
             said = subprocess.run([path, "--version"], capture_output=True, text=True, check=False)
-            # Releases before 7 allow DEBUG to everybody, and refuse to start with this.
+            # Releases before 7 always allow DEBUG, and do not start with this option.
             old = re.search(r"v=[0-6]\.", said.stdout) is not None
             more = () if old else ("--enable-debug-command", "local")
             return ServerProcess(lambda port: (path, "--port", str(port), *PLAIN, *more), answers)

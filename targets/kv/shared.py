@@ -41,12 +41,13 @@ CONDITIONS: Final = frozenset(
         *("MASTERDOWN", "NOREPLICAS", "CLUSTERDOWN"),
     }
 )
-"""Kinds of errors that tell of a server's condition, not of the command: its disk is full, it has
-no memory left, it is a copy that takes no writes."""
+"""The error codes that describe the server's condition rather than the command, such as a full
+disk, no free memory or a read-only replica.
+"""
 
 
 def heed(reply: Reply) -> None:
-    """Undecided when a reply of the user's server tells of its condition."""
+    """Raise Undecided if a reply reports a condition of the server, such as a full disk."""
     if isinstance(reply, Refusal) and reply.kind in CONDITIONS:
         said = reply.decode("utf-8", "replace").partition(".")[0]
         reason = f"the server replied with {reply.kind}: see its log, and make it accept writes"
@@ -54,8 +55,10 @@ def heed(reply: Reply) -> None:
 
 
 class _Heeding(Talk):
-    """A connection to a server of the user's, whose condition may end a dialog: then all of its
-    connections are given up, or the replies that follow would be taken for those to the next."""
+    """A connection to a user's server that abandons the input if the server reports a condition.
+
+    All connections are then closed, so that the next input does not read their pending replies.
+    """
 
     def __init__(
         self, address: tuple[str, int], patience_s: float, give_up: Callable[[], None]
@@ -64,7 +67,7 @@ class _Heeding(Talk):
         self._give_up = give_up
 
     def read(self) -> Reply:
-        """The next reply. Closed, Hung, Malformed, or Undecided (see `heed`)."""
+        """Return the next reply, or raise Closed, Hung, Malformed or Undecided (see `heed`)."""
         reply = super().read()
         try:
             heed(reply)
@@ -75,7 +78,7 @@ class _Heeding(Talk):
 
 
 class Shared(Speakers):
-    """A server at an address."""
+    """A user's running server at a TCP address."""
 
     def __init__(self, address: str) -> None:
         """Raise FarmError unless the server accepts the login and has memory for small inputs."""
@@ -85,7 +88,10 @@ class Shared(Speakers):
         self.name = address
         self._entry = attached_servers.at(address, "kv") or Attached(address, "kv", address)
         self._unreported: Headroom | None = None
-        """Headroom of a server that does not report it. Any other is asked before each input."""
+        """The assumed headroom if the server does not report it.
+
+        Others are asked before each input.
+        """
         self.last_input: bytes | None = None
         """The input that a check sent last, for the message if the server dies."""
         self._is_gone = False
@@ -117,7 +123,7 @@ class Shared(Speakers):
 
     @property
     def prefix(self) -> bytes:
-        """Prefix of the keys of this process."""
+        """The prefix of this process's keys."""
         return key_prefix()
 
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
@@ -158,7 +164,7 @@ class Shared(Speakers):
 
         `data` is the input, which becomes `last_input` if the server is alive to receive it.
         """
-        if self._unreported is not None:  # otherwise the question about its memory shows that
+        if self._unreported is not None:  # otherwise the memory query below checks this
             self.require_alive()
         room = self._patiently(self._headroom)
         if not room.fits(load_bytes):
@@ -179,7 +185,8 @@ class Shared(Speakers):
     def clear(self) -> None:
         """Delete the keys of this process.
 
-        Raise ServerGoneError if nobody answers, and Undecided if the server rejects the command.
+        Raise ServerGoneError if the server does not answer, and Undecided if it rejects the
+        command.
         """
         self._delete(*(self.prefix + name for name in (*NAMES, *FEW)))
 
@@ -201,17 +208,19 @@ class Shared(Speakers):
             self.hang_up_all()
 
     def examine(self) -> tuple[str, str]:
-        """Whether it still answers."""
+        """Return a failure description and its cause if the server no longer answers, else ("",
+        "").
+        """
         self.hang_up_all()
         try:
-            self.ask(b"DEL", self.prefix)  # it may not have PING
+            self.ask(b"DEL", self.prefix)  # the server may lack PING
         except (Closed, Hung) as error:
             return "does not answer any more", str(error)
         return "", ""
 
     def rest(self) -> None:
-        """Leave nothing behind: the next dialog may never come."""
-        # The dialog has told why not, and it is tried again before the next one.
+        """Delete this process's keys, because this input may be the last one."""
+        # The input has already reported the cause, and the next input retries the deletion.
         with contextlib.suppress(Undecided):
             self.clear()
 

@@ -1,4 +1,4 @@
-"""Connections to one server, by who speaks. After a fork each process opens its own."""
+"""Manages the numbered connections to one server. After a fork, each process opens its own."""
 
 from __future__ import annotations
 
@@ -8,22 +8,25 @@ from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Reply, Talk
 
 
 class Speakers:
-    """The connections of a dialog; number 0 is one that no dialog uses."""
+    """The numbered connections to a server.
+
+    Number 0 is the control connection, unused by inputs.
+    """
 
     def __init__(self) -> None:
         self._talks: dict[int, Talk] = {}
         self._pid = os.getpid()
 
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
-        """Open a connection. Closed when nobody takes it."""
+        """Open a connection. Raise Closed if the server does not accept it."""
         raise NotImplementedError
 
     def forget(self) -> None:
-        """Leave behind what belongs to the process that this one was forked from."""
+        """Drop the state that was inherited from the parent process."""
         self._talks = {}
 
     def talk(self, speaker: int) -> Talk:
-        """The connection of a speaker, opened when first needed."""
+        """Return the connection with this number, and open it if necessary."""
         self.settle()
         found = self._talks.get(speaker)
         if found is None:
@@ -31,7 +34,7 @@ class Speakers:
         return found
 
     def hang_up(self, speaker: int) -> None:
-        """Close the connection of a speaker."""
+        """Close the connection with this number."""
         talk = self._talks.pop(speaker, None)
         if talk is not None:
             talk.close()
@@ -42,18 +45,18 @@ class Speakers:
             self.hang_up(speaker)
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command, over a connection of its own."""
+        """Send one command on the control connection and return its reply."""
         try:
             return self.talk(0).ask(*words)
         except Closed:
-            self.hang_up(0)  # some servers close it behind an error
+            self.hang_up(0)  # some servers close the connection after an error
             return self.talk(0).ask(*words)
         except Hung:
-            self.hang_up(0)  # or its late reply would be that to the next command
+            self.hang_up(0)  # otherwise the next command would read the late reply
             raise
 
     def settle(self) -> None:
-        """See whether this is still the process that opened them."""
+        """Drop inherited connections if this process has been forked since they were opened."""
         if self._pid != os.getpid():
             self._pid = os.getpid()
             self.forget()

@@ -1,7 +1,7 @@
-"""Beginnings of dialogs: keys that hold something, so that the next command has work to do.
+"""Generates the commands that fill keys at the start of an input, so later commands have data.
 
-Few drawn commands would fill a key well, and none beyond the sizes at which a server with its usual
-settings changes the form of a value in memory.
+Random commands rarely fill a key well, and never beyond the sizes at which a server with default
+settings changes a value's encoding.
 """
 
 from __future__ import annotations
@@ -13,26 +13,26 @@ from fuzzfarm.targets.kv import values
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 Lines = list[tuple[bytes, ...]]
-"""Commands, each as its words."""
+"""A list of commands, each as a tuple of words."""
 
 LARGE: Final = 0.03
-"""Share of stocks that are large."""
+"""The share of filled collections that are large."""
 COUNTS: Final = (127, 128, 129, 130)
-"""Numbers of members around the 128 that compact forms hold."""
+"""Collection sizes around 128, the default limit of the compact encodings."""
 WIDE_BYTES: Final = 64
-"""Size of list items of which 128 are more than one node of 8 KiB holds."""
+"""The size of list items of which 128 exceed one 8 KiB list node."""
 BITS: Final = (b"\xff", b"\xff\xff", b"\0", b"\xff\xf0\0", b"\0\x0f\xff", b"foobar")
 TEXTS: Final = (b"10", b"-1", b"10.5", b"hello", b"ohmytext", b"", values.LONG)
 
 
 def stock(draw: Draw, theme: str, key: bytes) -> Lines:
-    """Commands that fill a key for a group of commands, and now and then give it an end."""
+    """Return commands that fill a key for a command group, and sometimes set an expiry on it."""
     lines = _STOCKS[theme](draw, key)
     return [*lines, (b"EXPIRE", key, b"500")] if draw.chance(0.2) else lines
 
 
 def _members(draw: Draw) -> list[bytes]:
-    """Names that commands ask for, or numbers only; seldom very many."""
+    """Generate a few common member names or integers, or occasionally about 128 members."""
     few = [b"3", b"1", b"2"] if draw.chance(0.25) else [b"b", b"a", b"c", values.text(draw)]
     if draw.chance(LARGE):
         return [*few, *(b"%d" % (20 + at) for at in range(draw.choice(COUNTS) - len(few)))]
@@ -59,7 +59,8 @@ def _list(draw: Draw, key: bytes) -> Lines:
 
 
 def _sorted_set(draw: Draw, key: bytes) -> Lines:
-    scores = (b"1",) if draw.chance(0.3) else values.SCORES  # ranges by letters need equal ones
+    # Lexicographic ranges need equal scores.
+    scores = (b"1",) if draw.chance(0.3) else values.SCORES
     return [(b"ZADD", key, *_flat((draw.choice(scores), name) for name in _members(draw)))]
 
 

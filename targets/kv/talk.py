@@ -1,7 +1,7 @@
-"""A connection to a server of the Redis protocol, and what it answers, as plain values.
+"""A minimal Redis client connection that returns replies as plain Python values.
 
-Lines are told apart from bulk strings, and frames of RESP3 from those of RESP2: a server that mixes
-them up is wrong, though many clients do not notice.
+It distinguishes simple strings from bulk strings, and RESP3 frames from RESP2 frames. A server that
+confuses them is wrong, although many clients do not notice.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Final
 
 PATIENCE_S: Final = 5.0
-"""Wall seconds without a byte after which a server counts as hung."""
+"""The wall-clock seconds without any data after which a server counts as hung."""
 _READ_BYTES: Final = 1 << 18
 
 
@@ -22,42 +22,42 @@ KINDS: Final = frozenset(
         *(b"BUSYKEY", b"NOSCRIPT", b"READONLY", b"NOPROTO", b"NOPERM", b"LOADING", b"CROSSSLOT"),
     }
 )
-"""First words of error replies other than `ERR`."""
+"""The known error codes other than `ERR`."""
 
 
 UNKNOWN: Final = b"ERR unknown command"
-"""Beginning of the reply to a command that the server does not have."""
+"""The start of the error reply to a command that the server does not have."""
 
 
 class Line(bytes):
-    """A reply that is a line: `+OK`."""
+    """A simple string reply, such as `+OK`, without its type byte."""
 
     __slots__ = ()
 
 
 class Refusal(bytes):
-    """An error reply, without its sign: `ERR syntax error`."""
+    """An error reply without its type byte, such as `ERR syntax error`."""
 
     __slots__ = ()
 
     @property
     def kind(self) -> str:
-        """The word that clients may rely on, `ERR` or `WRONGTYPE`, also one behind another."""
+        """The error code, such as `ERR` or `WRONGTYPE`. A known code in second place wins."""
         first, second, *_ = (*self.split(b" ", 2), b"", b"")
         kind = second if second in KINDS else first
         return kind.decode() if kind.isalpha() and kind.isupper() else "ERR"
 
 
 Reply = int | bytes | None | list["Reply"]
-"""A `Line`, a `Refusal`, a bulk string, a number, nothing, or several of them."""
+"""A parsed reply: a `Line`, a `Refusal`, a bulk string, an integer, None or a list of replies."""
 
 
 class Malformed(Exception):
-    """Bytes that are no reply of the protocol."""
+    """The server sent bytes that are not a valid reply."""
 
 
 class Hung(Exception):
-    """No reply came in time."""
+    """The server did not reply in time."""
 
 
 class Closed(Exception):
@@ -65,44 +65,44 @@ class Closed(Exception):
 
 
 def encode(words: Sequence[bytes]) -> bytes:
-    """A command as clients send it."""
+    """Encode a command as an array of bulk strings."""
     return b"*%d\r\n%b" % (len(words), b"".join([b"$%d\r\n%b\r\n" % (len(w), w) for w in words]))
 
 
 class Replies:
-    """Bytes that came over a connection, read reply by reply."""
+    """A buffer of received bytes from which replies are parsed one at a time."""
 
     def __init__(self) -> None:
         self._data = b""
         self._at = 0
         self.resp3 = False
-        """Whether a frame came that only RESP3 has."""
+        """Whether a frame of a RESP3-only type has been received."""
 
     def feed(self, data: bytes) -> None:
-        """Take in what came."""
+        """Append received bytes to the buffer."""
         self._data = self._data[self._at :] + data
         self._at = 0
 
     def read(self) -> Reply:
-        """The next reply. Closed, Hung, or Malformed."""
+        """Return the next reply, or raise Closed, Hung or Malformed."""
         while True:
             try:
                 reply, self._at = self._parse(self._at)
                 return reply
-            except IndexError:  # it ends later than what has come so far
+            except IndexError:  # the reply is incomplete
                 self.more()
 
     def more(self) -> None:
-        """Wait for more bytes. Closed or Hung when none come."""
+        """Wait for more bytes. Raise Closed or Hung if none arrive."""
         raise NotImplementedError
 
     @property
     def is_empty(self) -> bool:
-        """Whether all that came was read."""
+        """Whether all received bytes have been parsed."""
         return self._at >= len(self._data)
 
     def _parse(self, at: int) -> tuple[Reply, int]:
-        """A reply and where it ends; IndexError when it does not end yet."""
+        """Return the reply at `at` and its end offset. Raise IndexError if it is incomplete."""
         data = self._data
         end = data.find(b"\r\n", at)
         if end < 0:
@@ -153,7 +153,7 @@ class Replies:
 
 
 class Talk(Replies):
-    """A connection over TCP. Closed when nobody takes it."""
+    """A TCP connection to a server. The constructor raises Closed if it cannot connect."""
 
     def __init__(self, address: tuple[str, int], patience_s: float = PATIENCE_S) -> None:
         super().__init__()
@@ -169,7 +169,7 @@ class Talk(Replies):
         return socket.create_connection(address, timeout=patience_s)
 
     def send(self, data: bytes) -> None:
-        """Send bytes. Closed when the server is gone, Hung when it takes nothing more."""
+        """Send bytes. Raise Closed if the server is gone, and Hung if it has stopped reading."""
         try:
             self._socket.sendall(data)
         except TimeoutError:
@@ -178,13 +178,15 @@ class Talk(Replies):
             raise Closed(str(error)) from None
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command, when nothing else is expected."""
+        """Send one command and return its reply. No other reply may be pending."""
         self.send(encode(words))
         return self.read()
 
     def finish(self) -> None:
-        """Send nothing more: the server reads an end, and ends the connection behind its last
-        reply. Closed when it has done so already."""
+        """Shut down the sending side, so that the server closes after its last reply.
+
+        Raise Closed if the connection is already closed.
+        """
         try:
             self._socket.shutdown(socket.SHUT_WR)
         except OSError as error:
@@ -196,14 +198,14 @@ class Talk(Replies):
         return self._socket
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         self._closing()
 
     def more(self) -> None:
-        """Wait for more bytes. Closed or Hung when none come."""
+        """Wait for more bytes. Raise Closed or Hung if none arrive."""
         try:
             data = self._socket.recv(_READ_BYTES)
-            # A server that sends each reply by itself waits for this, or for 40 ms.
+            # A server that sends each reply separately would wait 40 ms for a delayed ACK.
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
         except TimeoutError:
             raise Hung("no reply") from None

@@ -1,7 +1,7 @@
-"""Values for the arguments of commands: written here only where no table of a server says them.
+"""Sample values for command arguments, which a server's command descriptions do not provide.
 
-Names are few, so that commands meet at the same keys, fields and members; among the values are
-those at which servers change their form in memory, and those that programs forget.
+There are few names, so that commands often share keys, fields and members. The values include sizes
+at which servers change their encoding, and edge cases that implementations tend to miss.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ KEYS: Final[Mapping[str, tuple[bytes, ...]]] = {
     "bitmap": (b"s", b"s2"),
     "hyperloglog": (b"p", b"p2"),
 }
-"""Group of commands → the keys that it works on, usual ones more often."""
+"""The keys that each command group uses. The usual key is repeated to make it more likely."""
 NAMES: Final = tuple(sorted({name for names in KEYS.values() for name in names}))
-"""All keys that a dialog may touch."""
+"""All keys that an input of `agree` may use."""
 FEW: Final = (b"a", b"b", b"c")
-"""All keys of the checks whose commands Hypothesis draws."""
+"""All keys that the Hypothesis-based checks use."""
 
 SHORT: Final = (b"a", b"a", b"b", b"b", b"c", b"d", b"1", b"2", b"3")
 LONG: Final = b"0123456789abcdef0123456789abcdef!"
-"""33 bytes: one more than many forms in memory hold beside the rest."""
+"""A value of 33 bytes, one more than many compact encodings store inline."""
 ODD: Final = (
     *(b"", b"\0", b"a\0b", b"\xff", b"a b", b"10", b"-1", b"1.5", b" 1", b"01", b"+1", b"-0"),
     *(LONG, LONG + b"2", b"x" * 70, b"9223372036854775807", b"-9223372036854775808"),
@@ -76,26 +76,26 @@ MOMENTS_MS: Final = (b"now+100000ms", b"now+1000000ms", b"now-5000ms", b"1", b"n
 BLOCKED_S: Final = (b"0.002", b"0.002", b"0.005", b"0.005", b"-1")
 BLOCKED_MS: Final = (b"1", b"1", b"1", b"2", b"2", b"5", b"5", b"-1")
 MOST_SHORT_MS: Final = 12
-"""Milliseconds that a value lives which is written again after its end."""
+"""The longest generated time to live, in milliseconds, for whose expiry an input waits."""
 
 
 def text(draw: Draw) -> bytes:
-    """A value, a member, a field."""
+    """Generate a string for use as a value, member or field."""
     if draw.chance(0.12):
         return draw.choice(ODD)
     return draw.choice(SHORT)
 
 
 def number(draw: Draw) -> bytes:
-    """A whole number, or nearly one."""
+    """Generate a small integer, or occasionally an extreme or invalid one."""
     return draw.choice(EDGES if draw.chance(0.06) else NUMBERS)
 
 
 def score(draw: Draw) -> bytes:
-    """A score of a sorted set."""
+    """Generate a sorted-set score, which is occasionally extreme or invalid."""
     return draw.choice(RARE_SCORES if draw.chance(0.06) else SCORES)
 
 
 def seconds(draw: Draw) -> bytes:
-    """A time to live that does not end while a dialog lasts."""
+    """Generate a time to live that outlasts the input, or occasionally an invalid one."""
     return draw.choice(RARE_SECONDS if draw.chance(0.1) else SECONDS)

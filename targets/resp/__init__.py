@@ -1,4 +1,4 @@
-"""RESP2 and RESP3 parsers: the farm's reference, redis-py, hiredis and fakeredis."""
+"""Redis protocol (RESP2, RESP3) parsers: a built-in reference, redis-py, hiredis and fakeredis."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ FAULTS = {
     "late-frame": Fault("gives a frame only when the next chunk comes", ("chunks", "roundtrip")),
     "lost-sign": Fault("forgets the sign of a negative integer", ("roundtrip", "parse")),
 }
-"""Each is a class in `faulty.py`."""
+"""The bugs that can be injected into the reference parser. Each is a class in `faulty.py`."""
 
 TARGET = Target(
     subjects={
@@ -38,7 +38,7 @@ TARGET = Target(
             adapter="fuzzfarm.targets.resp.subjects:redis_py",
             summary="the RESP2 parser of redis-py written in Python",
             package="redis",
-            # `redis.connection` held the parser before 5.0.
+            # Before redis-py 5.0, the parser was in `redis.connection`.
             instrument=("redis._parsers", "redis.connection"),
             requires=("redis>=4.4",),
         ),
@@ -68,8 +68,8 @@ TARGET = Target(
             adapter="fuzzfarm.targets.resp.subjects:hiredis",
             summary="the C parser of hiredis, RESP2 and RESP3",
             package="hiredis",
-            # C code gives no coverage: the reference reads the same bytes beside it (`guide`),
-            # and what is new to the reference guides the search.
+            # C code produces no coverage. The reference parser reads the same bytes (see
+            # `Implementation.guide`), and its coverage guides the fuzzer.
             instrument=("fuzzfarm.targets.resp.reference",),
             requires=("hiredis>=3",),
         ),
@@ -77,7 +77,7 @@ TARGET = Target(
             adapter="fuzzfarm.targets.resp.subjects:fakeredis",
             summary="the command parser behind the TCP server of fakeredis",
             package="fakeredis",
-            # Only the modules that parse: the commands themselves are not this target's business.
+            # Only the parsing modules are instrumented, because `kv` tests the commands.
             instrument=(
                 "fakeredis._socket._base",
                 "fakeredis._basefakesocket",
@@ -98,10 +98,11 @@ TARGET = Target(
             adapter="fuzzfarm.targets.resp.clients:Clients",
             summary="the clients of redis-py, plain and asyncio, on its own parsers and on hiredis",
             package="redis",
-            # Before 5.0 `redis.connection` held the parser, and `redis.client` what it calls.
+            # Before redis-py 5.0, the parser was in `redis.connection` and the response callbacks
+            # were in `redis.client`.
             instrument=("redis._parsers", "redis.connection", "redis.client"),
             requires=("redis>=4.4",),
-            # They read with the parser in C, too.
+            # The check also runs these clients with the C parser, hiredis.
             pins={"<5": ("async-timeout>=4",), ">=5": ("hiredis>=3",)},
         ),
     },

@@ -1,7 +1,7 @@
-"""Inputs of the check `replies`: a line that names a command, and bytes that its reply is made of.
+"""The input format of the `replies` check: a command name, a newline, and generator decisions.
 
-Every byte string behind a known name gives a well-formed reply, near strings near replies; zeros
-give the simplest.
+Any bytes after a known command name generate a well-formed reply. Similar bytes generate similar
+replies, and zero bytes generate the simplest one.
 """
 
 from __future__ import annotations
@@ -17,34 +17,37 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 
 NAMES: Final = tuple(CATALOGUE)
 MAX_BYTES: Final = 160
-"""Of a reply that is made new."""
+"""The maximum number of decision bytes in a newly generated input."""
 END: Final = b"\n"
 
 
 class Source(FromBytes):
-    """Decisions of a reply."""
+    """A source of generator decisions that reads them from the bytes of an input."""
 
     __slots__ = ()
     order = "little"
 
     def width(self, span: int) -> int:
-        """Number of bytes that say which of `span` numbers is meant; at least 1."""
+        """Return the number of bytes that are read to choose one of `span` numbers, at least 1."""
         return (span.bit_length() + 7) // 8
 
     def chance(self, probability: float) -> bool:
-        """True for about that share of the values of one byte, the high ones."""
+        """Read one byte and return True with the given probability. High bytes mean True."""
         return int.from_bytes(self.take(1)) >= 256 * (1 - probability)
 
 
 def read(data: bytes) -> tuple[bytes, Command, Draw] | None:
-    """The name, the command and the decisions of an input; None: it names no command."""
+    """Split an input into the command name, its reply generator and the generator's decisions.
+
+    Return None if the input does not start with a known command name.
+    """
     name, _, rest = data.partition(END)
     command = CATALOGUE.get(name.upper())
     return None if command is None else (name.upper(), command, Source(rest))
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """The line, and every byte behind it.
+    """Split an input into tokens for minimization: the first line, then each byte after it.
 
     >>> tokens(b"GET\\n\\x00\\x01")
     [b'GET\\n', b'\\x00', b'\\x01']
@@ -55,12 +58,12 @@ def tokens(data: bytes) -> list[bytes]:
 
 
 def build(draw: Draw) -> bytes:
-    """Any command, any reply."""
+    """Generate an input with a random command name and random decisions."""
     return draw.choice(NAMES) + END + draw.binary(0, MAX_BYTES)
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Another reply to the command of `data`, or to another one; at most `max_size` bytes."""
+    """Mutate the decisions or the command name in `data`, and return at most `max_size` bytes."""
     draw = drawing.from_random(random)
     name, _, rest = data.partition(END)
     if draw.chance(0.3) or name.upper() not in CATALOGUE:

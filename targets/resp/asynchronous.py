@@ -1,4 +1,4 @@
-"""Adapters of asyncio clients, for the check `cancel`."""
+"""Adapters that let the `cancel` check drive asyncio clients."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from fuzzfarm.targets.resp.cancel import AsyncClient
 
 
 def redis_asyncio() -> AsyncClient:
-    """The asyncio client of redis-py: pooled, or on a single connection; alone or in pipelines."""
+    """Return the adapter for the asyncio client of redis-py.
+
+    The client uses a pool or a single connection, and sends single commands or pipelines.
+    """
     module = importlib.import_module("redis.asyncio")
     errors = importlib.import_module("redis.exceptions")
 

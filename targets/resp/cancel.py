@@ -1,8 +1,8 @@
-"""Check: a request that was given up never leaves its reply to the next one.
+"""The `cancel` check: the reply to a cancelled request never goes to the next request.
 
-The client's task is cancelled while the server has the request and the client has none, a part, or
-all of the reply. Whatever the client does about it (reconnect, drain, refuse), the next command
-gets its own reply.
+The client's task is cancelled after the server has received the request, when none, part or all of
+the reply has been sent. The client may reconnect, drain the connection or raise an error, but the
+next command must not return the old reply.
 """
 
 from __future__ import annotations
@@ -18,19 +18,21 @@ from fuzzfarm.targets.resp.reference import Decoder
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_STEPS: Final = 6
-"""Commands of one input."""
+"""The maximum number of steps that one input describes."""
 PATIENCE_S: Final = 2.0
-"""A reply on loopback takes well below a millisecond."""
+"""The timeout for one step. A reply on loopback takes well under a millisecond."""
 
 
 TICK_S: Final = 0.05
 MAX_GAP_S: Final = 0.5
-"""Between two looks at the clock, of which there is one for each tick at least: longer, and the
-process was paused, as workers are that take turns."""
+"""The longest normal gap between two clock readings, which occur at least once per tick.
+
+A longer gap means that the process was paused, as workers are between their time slices.
+"""
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """Its time stands still while the process is paused, so that no deadline passes meanwhile."""
+    """An event loop whose clock stops while the process is paused, so pauses cause no timeouts."""
 
     def __init__(self) -> None:
         self._seen: float | None = None
@@ -39,7 +41,7 @@ class _Loop(asyncio.SelectorEventLoop):
         self._tick()
 
     def time(self) -> float:
-        """Seconds that this process had."""
+        """Return the monotonic time in seconds, minus the time for which the process was paused."""
         now = super().time()
         if self._seen is not None and now - self._seen > MAX_GAP_S:
             self._paused_s += now - self._seen
@@ -52,18 +54,21 @@ class _Loop(asyncio.SelectorEventLoop):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class AsyncClient:
-    """How to use one asyncio client. `errors` are those that it documents."""
+    """The adapter for one asyncio client. `errors` lists the exceptions that it documents."""
 
     connect: Callable[[str, int, int], Any]
-    """`connect(host, port, way)`: a client; `way` picks one of its documented ways."""
+    """`connect(host, port, way)` returns a client. The bits of `way` select connection options."""
     echo: Callable[[Any, list[bytes], bool], Awaitable[list[bytes]]]
-    """`echo(client, values, pipelined)`: sends ECHO for each and returns what came back."""
+    """`echo(client, values, pipelined)` sends ECHO for each value and returns the replies."""
     close: Callable[[Any], Awaitable[None]]
     errors: tuple[type[BaseException], ...]
 
 
 class _Server:
-    """Answers every command; a held one gets `given` bytes of its reply, the rest when released."""
+    """A mock server that answers every command and can delay part of the reply to an ECHO.
+
+    If `hold_at` is set, it sends that many bytes of the reply, and the rest once `go_on` is set.
+    """
 
     def __init__(self) -> None:
         self.hold_at: int | None = None
@@ -72,7 +77,7 @@ class _Server:
         self._writers: set[asyncio.StreamWriter] = set()
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """One connection, until either side closes it."""
+        """Serve one connection until either side closes it."""
         self._writers.add(writer)
         decoder = Decoder(resp3=True)
         with contextlib.suppress(ConnectionError):
@@ -93,7 +98,7 @@ class _Server:
             writer.write(reply)
 
     def close(self) -> None:
-        """Drop all connections."""
+        """Close all connections."""
         self.go_on.set()
         for writer in self._writers:
             writer.close()
@@ -119,7 +124,10 @@ def _reply(words: list[bytes]) -> bytes:
 
 
 def check(data: bytes, subject: AsyncClient) -> None:
-    """Violation when a reply belongs to another command; what the client raises escapes."""
+    """Raise Violation if a command returns the reply to another command.
+
+    Exceptions that the client does not document propagate and count as crashes.
+    """
     loop = _Loop()
     try:
         loop.run_until_complete(asyncio.wait_for(_talk(data, subject), PATIENCE_S * MAX_STEPS))
@@ -155,7 +163,7 @@ async def _talk(data: bytes, subject: AsyncClient) -> None:
 async def _given_up(
     server: _Server, subject: AsyncClient, client: Any, step: tuple[list[bytes], bool, int]
 ) -> None:
-    """Cancel a command that the server has, with so many bytes of its reply on their way."""
+    """Send a request, and cancel it once the server has sent the given number of reply bytes."""
     values, pipelined, given = step
     server.hold_at = given
     server.seen.clear()
@@ -167,7 +175,7 @@ async def _given_up(
     await asyncio.sleep(0)
     task.cancel()
     server.hold_at = None
-    server.go_on.set()  # a client that did not notice is not kept waiting
+    server.go_on.set()  # so that a client which ignores the cancellation does not hang
     with contextlib.suppress(asyncio.CancelledError, *subject.errors):
         _require_own(await task, values, pipelined)
 

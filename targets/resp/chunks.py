@@ -1,4 +1,4 @@
-"""Check: however a stream is cut into chunks, the frames and the verdict are the same."""
+"""The `chunks` check: a parser's frames and errors do not depend on how the stream is split."""
 
 from __future__ import annotations
 
@@ -13,13 +13,19 @@ from fuzzfarm.targets.resp.views import view
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERY_BYTE_UP_TO = 256
-"""Bytes of the longest input that is also fed byte by byte; parsers that start again take long."""
+"""The size of the longest input that is also fed byte by byte.
+
+Longer inputs would be too slow for parsers that restart the frame at every chunk.
+"""
 MAX_CUTS = 24
-"""Cuts of one chunking of a longer input."""
+"""The maximum number of cuts when an input is not fed byte by byte."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a chunking matters; anything undocumented that the subject raises escapes."""
+    """Raise Violation if the input parses differently in chunks than in one piece.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     if len(data) < 2:
         return
     for variant in modes(subject, data):
@@ -36,7 +42,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
-    """Names and cut positions, a function of `data` alone."""
+    """Yield the name and the cut positions of each way to split `data`, deterministically."""
     if len(data) <= EVERY_BYTE_UP_TO:
         yield "every byte", list(range(1, len(data)))
     yield "around line ends", _around_line_ends(data)
@@ -44,13 +50,13 @@ def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
 
 
 def split(data: bytes, cuts: list[int]) -> list[bytes]:
-    """`data` cut at each of `cuts`, which rise."""
+    """Split `data` at the positions in `cuts`, which must be in ascending order."""
     edges = [0, *cuts, len(data)]
     return [data[start:end] for start, end in itertools.pairwise(edges)]
 
 
 def _around_line_ends(data: bytes) -> list[int]:
-    """Between CR and LF, or just behind them, turn by turn."""
+    """Return cut positions that alternate between the middle and the end of a CRLF."""
     cuts: list[int] = []
     at = data.find(b"\r\n")
     while at >= 0 and len(cuts) < MAX_CUTS:
@@ -62,7 +68,7 @@ def _around_line_ends(data: bytes) -> list[int]:
 
 
 def _anywhere(data: bytes) -> list[int]:
-    """Positions from a generator that the input seeds."""
+    """Return pseudo-random cut positions, seeded with the checksum of `data`."""
     state = zlib.crc32(data)
     count = 1 + state % min(MAX_CUTS, len(data) - 1)
     cuts: set[int] = set()
@@ -73,7 +79,7 @@ def _anywhere(data: bytes) -> list[int]:
 
 
 def _difference(whole: Outcome, cut: Outcome, subject: Implementation) -> tuple[str, str] | None:
-    """What differs, and the two sides of it; None: nothing."""
+    """Return the aspect in which two outcomes differ and both values, or None if they agree."""
     same_text = not subject.states_reasons or whole.error == cut.error
     if (whole.error is None) != (cut.error is None) or not same_text:
         return "verdict", f"{cut.error!r}, in one piece {whole.error!r}"
@@ -87,7 +93,10 @@ def _difference(whole: Outcome, cut: Outcome, subject: Implementation) -> tuple[
 
 
 def _kind(data: bytes, subject: Implementation) -> str:
-    """Whether the stream is one that a peer may send: losing those is another matter."""
+    """Return the part of the crash key that states whether the stream is valid.
+
+    Misreading a valid stream is a different bug from misreading a malformed one.
+    """
     units = scan(data, resp3=subject.resp3)
     broken = any(map(is_broken, units)) or (subject.commands and any(map(not_a_command, units)))
     return "of a broken stream" if broken else "of a proper stream"

@@ -1,7 +1,7 @@
-"""Clients of redis-py whose connections are in memory: a reply is put where a server would send it.
+"""Real redis-py clients on in-memory connections, which receive the replies that a check provides.
 
-All of the client is real (connection, handshake, parser, response callbacks, pipelines); only the
-socket, or the pair of streams, gives what the check has put there.
+The connection, handshake, parser, response callbacks and pipelines are redis-py's own code. Only
+the socket, or the pair of asyncio streams, is replaced.
 """
 
 from __future__ import annotations
@@ -36,32 +36,32 @@ HELLO: Final = Map(
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Way:
-    """One way to have a reply read."""
+    """A client configuration with which a reply is read."""
 
     protocol: int | None
-    """What the client is told; None: its default."""
+    """The client's `protocol` argument, or None for its default."""
     unified: bool = False
-    """`legacy_responses=False`, since release 8."""
+    """Whether the client has `legacy_responses=False`, which exists since redis-py 8."""
     decode: bool = False
-    """`decode_responses=True`."""
+    """Whether the client has `decode_responses=True`."""
     hiredis: bool = False
-    """With the parser in C."""
+    """Whether the client uses the C parser, hiredis."""
     asynchronous: bool = False
     pipelined: bool = False
-    """In a transaction, as the only command."""
+    """Whether the command is sent as the only command of a transaction."""
 
 
 class _Server:
-    """The other end: greets, and gives the reply that was put when something is asked."""
+    """A mock server that completes the handshake and then answers with prepared replies."""
 
     def __init__(self) -> None:
         self.replies: list[bytes] | None = None
-        """One for each command that comes; None: it greets."""
+        """The prepared replies, one per command. None while the handshake is in progress."""
         self._decoder = Decoder()
         self._answers = bytearray()
 
     def received(self, data: bytes) -> None:
-        """Take commands, and put their replies by."""
+        """Parse the commands in `data` and queue a reply to each."""
         for command in self._decoder.feed(data):
             if self.replies is None:
                 hello = isinstance(command, Array) and command.items[:1] == (Bulk(b"HELLO"),)
@@ -70,7 +70,7 @@ class _Server:
                 self._answers += self.replies.pop(0)
 
     def wanted(self) -> bytes:
-        """Replies that were put by; TimeoutError when there are none."""
+        """Return the queued replies. Raise TimeoutError if there are none."""
         if not self._answers:
             raise TimeoutError("timed out")
         answers = bytes(self._answers)
@@ -79,7 +79,7 @@ class _Server:
 
 
 class Clients:
-    """Clients by their way, made once and made anew when one has failed."""
+    """A cache with one client per configuration. A client is replaced after it has failed."""
 
     def __init__(self) -> None:
         self._redis = importlib.import_module("redis")
@@ -87,7 +87,7 @@ class Clients:
         try:
             self._asyncio: ModuleType | None = importlib.import_module("redis.asyncio")
             self._asyncio_connection = importlib.import_module("redis.asyncio.connection")
-        except ImportError:  # before 4.2, or without what it needs there
+        except ImportError:  # redis-py before 4.2, or a dependency of its asyncio client is missing
             self._asyncio = None
         self.errors = importlib.import_module("redis.exceptions")
         options = inspect.signature(self._redis.Redis.__init__).parameters
@@ -98,19 +98,20 @@ class Clients:
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def can(self, way: Way) -> bool:
-        """Whether this release has that way."""
+        """Return whether the installed redis-py supports this configuration."""
         if (way.protocol is not None and not self.protocols) or (way.unified and not self.unifies):
             return False
         if way.hiredis and self._parser(way) is None:
             return False
         return not way.asynchronous or self._asyncio is not None
 
-    @functools.cache  # noqa: B019 - as many entries as ways, and clients live as long as the worker
+    # One entry per configuration, and `self` lives as long as the worker.
+    @functools.cache  # noqa: B019 - see above
     def _parser(self, way: Way) -> Any:
-        """The class of its parser; None where there is none."""
+        """Return the parser class for a configuration, or None if it is not available."""
         start = "_Async" if way.asynchronous else "_"
         wanted = [f"{start}HiredisParser"] if way.hiredis else [f"{start}RESP2Parser"]
-        wanted.append("HiredisParser" if way.hiredis else "PythonParser")  # before 5
+        wanted.append("HiredisParser" if way.hiredis else "PythonParser")  # before redis-py 5
         if way.hiredis:
             try:
                 importlib.import_module("hiredis")
@@ -121,7 +122,7 @@ class Clients:
         return next((parser for parser in found if parser is not None), None)
 
     def supports(self, exchange: Exchange) -> bool:
-        """Whether this release has the method, with these arguments, and what else is needed."""
+        """Return whether the installed redis-py has the method, arguments and parser needed."""
         signature = self._signature(exchange.method)
         if signature is None or (exchange.needs and not self._has(exchange.needs)):
             return False
@@ -131,12 +132,12 @@ class Clients:
             return False
         return True
 
-    @functools.cache  # noqa: B019 - as many entries as methods
+    @functools.cache  # noqa: B019 - one entry per client method
     def _signature(self, method: str) -> inspect.Signature | None:
         call = getattr(self._redis.Redis, method, None)
         return None if call is None else inspect.signature(call)
 
-    @functools.cache  # noqa: B019 - as many entries as there are parsers of commands
+    @functools.cache  # noqa: B019 - one entry per command parser method
     def _has(self, reference: str) -> bool:
         module, _, path = reference.partition(":")
         try:
@@ -148,13 +149,13 @@ class Clients:
         return thing is not None
 
     def forget(self, way: Way) -> None:
-        """The next question of that way has a new connection."""
+        """Drop the client for this configuration, so that the next call uses a new connection."""
         self._made.pop(way, None)
 
     def ask(self, way: Way, call: Callable[[Any], Any], replies: list[bytes]) -> Any:
-        """What the client makes of `replies`, one for each command that `call(client)` sends.
+        """Return the result of `call(client)` when the server answers its commands with `replies`.
 
-        Whatever it raises escapes, and its connection is not used again.
+        If the client raises an exception, it propagates, and the client is not used again.
         """
         try:
             client = self._client(way)
@@ -222,39 +223,40 @@ class Clients:
 
 
 def _from_pool(pool: Any) -> Any:
-    """Its connection; before 5.3 it wanted the command's name."""
+    """Get a connection from the pool. Before redis-py 5.3, that required a command name."""
     name = inspect.signature(pool.get_connection).parameters.get("command_name")
     named = name is not None and name.default is inspect.Parameter.empty
     return pool.get_connection("_") if named else pool.get_connection()
 
 
 def _connection(base: type[Any], server: _Server) -> type[Any]:
-    """A connection as `base`, in memory."""
+    """Return a subclass of the connection class `base` that connects to `server` in memory."""
 
     class InMemory(base):  # type: ignore[misc]
-        """Reads from `server`."""
+        """A blocking connection to the mock server."""
 
         def _connect(self) -> MemorySocket:
             return MemorySocket(server)
 
-        def can_read(self, timeout: float = 0) -> bool:  # noqa: ARG002 - as `base` has it
-            """Nothing comes unasked."""
+        # The signature is that of `base`.
+        def can_read(self, timeout: float = 0) -> bool:  # noqa: ARG002 - see above
+            """Return False, because the mock server sends nothing unless it is asked."""
             return False
 
     return InMemory
 
 
 def _async_connection(base: type[Any], server: _Server) -> type[Any]:
-    """A connection as `base`, in memory."""
+    """Return a subclass of the asyncio connection class `base` that connects to `server`."""
 
     class InMemory(base):  # type: ignore[misc]
-        """Reads from `server`."""
+        """An asyncio connection to the mock server."""
 
         async def _connect(self) -> None:
             self._reader = asyncio.StreamReader()
             self._writer = Writer(server, self._reader)
 
         def __del__(self) -> None:
-            """Nothing was opened."""
+            """Do nothing, because no socket was opened."""
 
     return InMemory

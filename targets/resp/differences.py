@@ -1,8 +1,8 @@
-"""Where two implementations may differ: named, with a reason, and counted when they fire.
+"""The known deviations between parsers. Each has a name and a reason, and its uses are counted.
 
-A comparison stops before the first outermost frame that one of these applies to. `defect` marks
-a known fault of an implementation: it is passed over where that implementation is only the
-partner of a comparison, and found where it is the subject.
+A comparison stops before the first top-level frame to which a deviation applies. A deviation marked
+`defect` is a known bug: it is excused when the affected parser is the baseline of a comparison, and
+reported when that parser is the subject.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ _MAINTENANCE: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Difference(Exemption):
-    """One way in which the implementations `of` may differ from others; asked about a `Unit`."""
+    """A known deviation of the parsers named in `of`. Its predicate receives a `Unit`."""
 
     of: frozenset[str] = frozenset()
     defect: bool = False
     when: Callable[[Implementation, Implementation], bool] | None = None
-    """Says which pairs it is about, in place of `of`."""
+    """A predicate that selects the pairs of parsers to which this applies, instead of `of`."""
 
 
 def _any(test: Callable[[Token], bool]) -> Callable[[Unit], bool]:
@@ -55,7 +55,7 @@ def _any(test: Callable[[Token], bool]) -> Callable[[Unit], bool]:
 
 
 def _text(token: Token) -> bytes:
-    """The line, or what there is of it."""
+    """Return the token's line, or the received part of it if the line is incomplete."""
     return token.line if token.line is not None else token.payload or b""
 
 
@@ -86,7 +86,7 @@ def _unfinished_bad_kind(unit: Unit) -> bool:
 
 
 def not_a_command(unit: Unit) -> bool:
-    """Whether it is no array of bulk strings, all a server reads: nulls are none of them."""
+    """Return whether the frame is anything but an array of non-null bulk strings (a command)."""
     first = unit.tokens[0]
     if first.kind != 42 or first.inside:
         return True
@@ -101,7 +101,7 @@ def _raised_error(token: Token) -> bool:
 
 
 def repeated_keys(unit: Unit) -> bool:
-    """Whether a map has keys that Python takes for one, or that look like it."""
+    """Return whether a map in the frame has keys that may be equal as Python dictionary keys."""
     seen: set[tuple[int, object]] = set()
     for token in unit.tokens:
         if not token.key:
@@ -114,7 +114,7 @@ def repeated_keys(unit: Unit) -> bool:
 
 
 def _key_values(token: Token) -> set[object]:
-    """What a dictionary key of Python may be equal to, generously."""
+    """Return all Python values to which a map key might be converted, erring towards too many."""
     if token.kind == 95 or _is_negative(token):
         return {None}
     text = token.payload if token.payload is not None else token.line
@@ -313,7 +313,10 @@ DIFFERENCES: Final = (
 
 
 def comparable(units: list[Unit], left: Implementation, right: Implementation) -> int:
-    """How many leading units must be equal; counts the difference that ends the comparison."""
+    """Return the number of leading frames on which both parsers must agree.
+
+    Count one use of the known deviation that ends the comparison, if there is one.
+    """
     active = [each for each in DIFFERENCES if _holds(each, left, right)]
     declare(active)
     for index, unit in enumerate(units):

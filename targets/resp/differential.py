@@ -1,4 +1,4 @@
-"""Check: two implementations read the same frames from the same bytes, and refuse the same."""
+"""The `differential` check: two parsers return the same frames and reject the same input."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ PAIRS: Final = (
     ("hiredis", "reference-resp3"),
     ("fakeredis", "reference"),
 )
-"""Left must agree with right; a run with a subject looks at the pairs that have it at the left."""
+"""Pairs of a subject and a baseline. A run compares its subject with each of its baselines."""
 KINDS: Final = {
     **{43: "simple", 45: "error", 58: "integer", 36: "bulk", 42: "array", 95: "null", 44: "double"},
     **{35: "boolean", 40: "big number", 33: "bulk error", 61: "verbatim", 37: "map", 126: "set"},
@@ -48,7 +48,10 @@ KINDS: Final = {
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a pair disagrees; anything undocumented that the subject raises escapes."""
+    """Raise Violation if the subject disagrees with one of its baselines.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for left in modes(subject, data):
         partners = [right for name, right in PAIRS if name == left.name]
         if not partners:
@@ -62,7 +65,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 @functools.cache
 def partner(name: str) -> Implementation | None:
-    """The implementation to compare with; None: it is not installed."""
+    """Return the baseline parser with this name, or None if it is not installed."""
     try:
         return ADAPTERS[name]()
     except ImportError:
@@ -82,7 +85,7 @@ def _compare(data: bytes, units: list[Unit], left: Implementation, right: Implem
     ours = run(left, (data,))
     try:
         theirs = run(right, (data,))
-    except Exception:  # the partner's own faults are found where it is the subject
+    except Exception:  # a crash of the baseline is found when it is fuzzed as the subject
         return
     _require_equal(ours, theirs, units[:count], left, right)
 
@@ -114,14 +117,18 @@ def _require_equal(
 
 
 def _verdict(outcome: Outcome, other: Outcome) -> str:
-    """What it did where the frames of both ended."""
+    """Return whether a parser accepts, rejects or waits after the frames that both returned."""
     if len(outcome.frames) > len(other.frames):
         return "accepts"
     return "refuses" if outcome.error is not None else "waits"
 
 
 def _cause(unit: Unit, ours: Outcome, theirs: Outcome) -> str:
-    """What it is about, in few distinct words: the contract's refusal, else theirs, else a kind."""
+    """Return a short cause of the disagreement for the crash key.
+
+    It is the contract's reason to reject the frame, or else a parser's error, or else the frame
+    type.
+    """
     if unit.refusal:
         reason = unit.refusal.partition(":")[0]
         return f"{reason}, {KINDS.get(unit.tokens[-1].kind, 'no type')}"

@@ -1,4 +1,4 @@
-"""Planted bugs of the reference parser: each is one small change that a real parser once had."""
+"""Bugs to inject into the reference parser. Each is a small mistake that a real parser once had."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from fuzzfarm.targets.toolkit import faults
 
 
 def decoder() -> type[Decoder]:
-    """The class with the fault that is planted in this process, or the reference itself."""
+    """Return the decoder class with this process's injected bug, or the correct one if it has
+    none."""
     return next((kind for name, kind in _KINDS.items() if faults.on(name)), Decoder)
 
 

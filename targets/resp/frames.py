@@ -1,4 +1,4 @@
-"""Frames of RESP2 and RESP3 as values, their encoder, and the one error that parsers promise."""
+"""Value classes for RESP2 and RESP3 frames, their encoder, and the error that parsers may raise."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from typing import Final
 
 
 class ProtocolError(Exception):
-    """The stream breaks the protocol: the only error that a parser promises.
+    """The stream violates the protocol. This is the only error that a parser may raise.
 
-    `frames` holds what the same call completed before the error, so that nothing is lost.
+    `frames` holds the frames that the same call completed before the error, so that none is lost.
     """
 
     def __init__(self, message: str, frames: tuple[Frame, ...] = ()) -> None:
@@ -20,68 +20,72 @@ class ProtocolError(Exception):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Simple:
-    """`+text`: a status line, bad UTF-8 replaced."""
+    """A simple string, `+text`. Invalid UTF-8 is replaced."""
 
     text: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Error:
-    """`-text`: an error reply, which is an ordinary frame."""
+    """An error reply, `-text`. Parsers return it like any other frame."""
 
     text: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Integer:
-    """`:value`, 64 bits with sign."""
+    """A signed 64-bit integer, `:value`."""
 
     value: int
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Bulk:
-    """`$length`: bytes of any content."""
+    """A bulk string, `$length`, which may hold any bytes."""
 
     data: bytes
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Null:
-    """No value; written as `$-1`, or as `_` to readers that know RESP3 only."""
+    """The null value, encoded as `$-1`, or as `_` for parsers that only read RESP3."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Double:
-    """`,value` of RESP3."""
+    """A RESP3 double, `,value`."""
 
     value: float
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Boolean:
-    """`#t` or `#f` of RESP3."""
+    """A RESP3 boolean, `#t` or `#f`."""
 
     value: bool
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class BigNumber:
-    """`(digits` of RESP3, kept as canonical decimal text: conversion of long ones is not linear."""
+    """A RESP3 big number, `(digits`.
+
+    It is kept as canonical decimal text, because converting it to `int` takes more than linear
+    time.
+    """
 
     digits: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class BulkError:
-    """`!length` of RESP3: an error text that may hold line ends, bad UTF-8 replaced."""
+    """A RESP3 bulk error, `!length`. The text may contain line ends. Invalid UTF-8 is replaced."""
 
     text: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Verbatim:
-    """`=length` of RESP3: three bytes that name a format, a colon, then the data."""
+    """A RESP3 verbatim string, `=length`: a three-byte format name, a colon and the data."""
 
     format: bytes
     data: bytes
@@ -89,35 +93,35 @@ class Verbatim:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Array:
-    """`*count`: frames in order."""
+    """An array of frames, `*count`."""
 
     items: tuple[Frame, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Set:
-    """`~count` of RESP3: frames in the order sent, repetitions kept."""
+    """A RESP3 set, `~count`. The order and any duplicates are preserved."""
 
     items: tuple[Frame, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Push:
-    """`>count` of RESP3: a message that answers no request."""
+    """A RESP3 push, `>count`: a message that the server sends without a request."""
 
     items: tuple[Frame, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Map:
-    """`%count` of RESP3: pairs in the order sent, repeated keys kept."""
+    """A RESP3 map, `%count`. The order and any duplicate keys are preserved."""
 
     pairs: tuple[tuple[Frame, Frame], ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Attribute:
-    """`|count` of RESP3: pairs about the frame that follows them."""
+    """A RESP3 attribute, `|count`: key-value pairs that annotate the frame after them."""
 
     pairs: tuple[tuple[Frame, Frame], ...]
     frame: Frame
@@ -134,13 +138,13 @@ SIGNS: Final[dict[type[Frame], bytes]] = {
     **{Double: b",", Boolean: b"#", BigNumber: b"(", BulkError: b"!", Verbatim: b"="},
     **{Map: b"%", Set: b"~", Push: b">", Attribute: b"|"},
 }
-"""Frame class → the type byte of its line."""
+"""The type byte of each frame class."""
 RESP2: Final = (Simple, Error, Integer, Bulk, Null, Array)
-"""Frame classes that the older protocol can carry."""
+"""The frame classes that RESP2 can encode."""
 
 
 def children(frame: Frame) -> Iterable[Frame]:
-    """The frames directly inside `frame`, in wire order."""
+    """Return the frames directly inside `frame`, in wire order."""
     match frame:
         case Array(items) | Set(items) | Push(items):
             return items
@@ -153,7 +157,7 @@ def children(frame: Frame) -> Iterable[Frame]:
 
 
 def head(frame: Frame) -> bytes:
-    """The bytes of `frame` on the wire without those of the frames inside it."""
+    """Return the encoding of `frame` without the frames nested in it."""
     sign = SIGNS[type(frame)]
     match frame:
         case Simple(text) | Error(text):
@@ -181,9 +185,10 @@ def head(frame: Frame) -> bytes:
 
 
 def encode(frame: Frame, null: bytes = b"$-1\r\n") -> bytes:
-    """The canonical bytes of `frame`, at any depth without recursion; `null` stands for no value.
+    """Return the canonical encoding of `frame`, with `null` as the encoding of nulls.
 
-    A line text that holds CRLF cannot be said as a line: ValueError.
+    This does not recurse, so any depth works. Raise ValueError if a simple string or an error
+    contains CRLF.
     """
     parts: list[bytes] = []
     waiting: list[Frame] = [frame]

@@ -1,4 +1,4 @@
-"""Builds frames from bytes: every byte string gives some frames, and near strings near frames."""
+"""Generates valid frames from arbitrary bytes. Similar bytes generate similar frames."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ from fuzzfarm.targets.resp.frames import (
 from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 MAX_FRAMES: Final = 128
-"""Frames of one input, those inside others too."""
+"""The maximum number of frames for one input, including nested frames."""
 MAX_DEPTH: Final = 8
 KINDS2: Final = 8
 KINDS3: Final = 16
 
 
 class _Source(FromBytes):
-    """Decisions of one byte each, and the number of frames made so far."""
+    """A source that reads one byte per decision and counts the frames generated so far."""
 
     __slots__ = ("frames",)
 
@@ -40,7 +40,7 @@ class _Source(FromBytes):
         super().__init__(data)
         self.frames = 0
 
-    def width(self, span: int) -> int:  # noqa: ARG002 - a byte, whatever it decides
+    def width(self, span: int) -> int:  # noqa: ARG002 - every decision takes one byte
         return 1
 
     def number(self, below: int) -> int:
@@ -48,7 +48,7 @@ class _Source(FromBytes):
 
 
 def generate(data: bytes, *, resp3: bool) -> list[Frame]:
-    """Outermost frames drawn from `data`; map keys are scalars and differ within a map."""
+    """Generate top-level frames from `data`. The keys of each map are distinct scalars."""
     source = _Source(data)
     frames: list[Frame] = []
     while source.left > 0 and source.frames < MAX_FRAMES:

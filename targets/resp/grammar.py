@@ -1,7 +1,7 @@
-"""Structure-aware mutations: takes a stream apart into frames, changes frames, writes it again.
+"""A structure-aware mutator that splits a stream into frames, changes them and joins them again.
 
-Streams are cut leniently into tokens (a line, with its payload where the length says so), because
-most interesting streams are broken somewhere. The end of a frame is found by counting.
+Most interesting streams are malformed somewhere, so they are split leniently into tokens. A token
+is a line, plus a payload if the line announces one. The end of a frame is found by counting tokens.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from collections.abc import Callable
 from typing import Final
 
 LONG_BYTES: Final = 2048
-"""Longer streams are slow to check: every second mutation of one starts from its beginning only."""
+"""The size above which half of all mutations first truncate a stream, as long ones are slow."""
 MAX_TOKENS: Final = 256
-"""Tokens that one mutation looks at; what follows is kept as it is."""
+"""The maximum number of tokens that a mutation considers. Later bytes stay unchanged."""
 
 AGGREGATES: Final = b"*%~>|"
 PAYLOADS: Final = b"$!="
@@ -62,7 +62,7 @@ Tokens = list[bytes]
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` with at most `max_size` bytes, determined by the arguments."""
     draw = random.random
     if draw() < 0.06:
         return _raw(data, draw)[:max_size]
@@ -81,7 +81,7 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 
 
 def tokenize(data: bytes) -> tuple[Tokens, bytes]:
-    """Tokens of `data` up to `MAX_TOKENS`, and the bytes behind them."""
+    """Return up to `MAX_TOKENS` tokens of `data`, and the remaining bytes."""
     tokens: Tokens = []
     at, size = 0, len(data)
     find = data.find
@@ -99,7 +99,7 @@ def tokenize(data: bytes) -> tuple[Tokens, bytes]:
 
 
 def frame_end(tokens: Tokens, start: int) -> int:
-    """Index behind the frame that starts at token `start`; the last one when it is unfinished."""
+    """Return the index after the frame that begins at `start`, or the end if it is incomplete."""
     need = 1
     at = start
     while need > 0 and at < len(tokens):
@@ -145,7 +145,7 @@ def _remove_frame(tokens: Tokens, draw: Draw) -> None:
 
 
 def _splice(tokens: Tokens, draw: Draw) -> None:
-    """Put one frame of the stream in the place of another."""
+    """Replace one frame with a copy of another frame of the stream."""
     start = _index(tokens, draw)
     piece = tokens[start : frame_end(tokens, start)]
     at = _index(tokens, draw)
@@ -158,7 +158,7 @@ def _swap(tokens: Tokens, draw: Draw) -> None:
 
 
 def _repeat(tokens: Tokens, draw: Draw) -> None:
-    """Repeat a frame; where it is counted, count it."""
+    """Repeat a frame, and in half of the cases wrap the copies in an aggregate that counts them."""
     at = _index(tokens, draw)
     piece = tokens[at : frame_end(tokens, at)]
     times = 1 + int(2 ** (draw() * 7))
@@ -175,7 +175,7 @@ def _repeat(tokens: Tokens, draw: Draw) -> None:
 
 
 def _nest(tokens: Tokens, draw: Draw) -> None:
-    """Put a frame inside aggregates of one element."""
+    """Nest a frame inside one or more single-element aggregates."""
     at = _index(tokens, draw)
     chance = draw()
     if chance < 0.5:
@@ -191,7 +191,7 @@ def _nest(tokens: Tokens, draw: Draw) -> None:
 
 
 def _make_key(tokens: Tokens, draw: Draw) -> None:
-    """Make a frame the key of a map."""
+    """Make a frame the key of a map or an attribute."""
     at = _index(tokens, draw)
     end = frame_end(tokens, at)
     tokens.insert(end, _pick(FRAMES, draw))
@@ -199,7 +199,7 @@ def _make_key(tokens: Tokens, draw: Draw) -> None:
 
 
 def _repeat_key(tokens: Tokens, draw: Draw) -> None:
-    """A map that has the same frame as two keys."""
+    """Replace a frame with a map that has this frame as a key twice."""
     at = _index(tokens, draw)
     end = frame_end(tokens, at)
     piece = tokens[at:end]
@@ -212,7 +212,7 @@ def _change_kind(tokens: Tokens, draw: Draw) -> None:
 
 
 def _change_aggregate(tokens: Tokens, draw: Draw) -> None:
-    """Another kind of aggregate over the same frames, if that token is one."""
+    """Change the type of a nearby aggregate, or of any token if there is no aggregate."""
     start = _index(tokens, draw)
     for at in range(start, min(start + 8, len(tokens))):
         if tokens[at][0] in AGGREGATES:
@@ -222,7 +222,7 @@ def _change_aggregate(tokens: Tokens, draw: Draw) -> None:
 
 
 def _step_length(tokens: Tokens, draw: Draw) -> None:
-    """A length or number that is off by one, doubled or halved."""
+    """Increment, decrement, double or halve a length or an integer."""
     at = _index(tokens, draw)
     token = tokens[at]
     end = token.find(b"\r\n")
@@ -244,7 +244,7 @@ def _change_length(tokens: Tokens, draw: Draw) -> None:
 
 
 def _change_bytes(tokens: Tokens, draw: Draw) -> None:
-    """Insert, overwrite or remove within one token."""
+    """Insert, overwrite or remove bytes within one token."""
     at = _index(tokens, draw)
     token = tokens[at]
     place = int(draw() * (len(token) + 1))
@@ -260,7 +260,7 @@ def _change_bytes(tokens: Tokens, draw: Draw) -> None:
 
 
 def _change_payload(tokens: Tokens, draw: Draw) -> None:
-    """A payload of another content whose length is right."""
+    """Change the content of a payload, and keep its declared length correct."""
     at = _index(tokens, draw)
     token = tokens[at]
     end = token.find(b"\r\n") + 2
@@ -274,7 +274,7 @@ def _change_payload(tokens: Tokens, draw: Draw) -> None:
 
 
 def _raw(data: bytes, draw: Draw) -> bytes:
-    """Changes that know nothing of frames: cut off, cut out, or insert."""
+    """Truncate the stream, delete bytes or insert bytes, without regard to frames."""
     place = int(draw() * (len(data) + 1))
     chance = draw()
     if chance < 0.4:

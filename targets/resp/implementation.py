@@ -1,4 +1,4 @@
-"""What every check needs to know of a subject, and one execution of it as plain data."""
+"""The interface through which checks use a parser, and a helper that runs it on one stream."""
 
 from __future__ import annotations
 
@@ -15,60 +15,69 @@ _RESP3: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
 class Decoder(Protocol):
-    """One connection's parser."""
+    """The incremental parser of one connection."""
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """Take `chunk`; the frames that it completes. ProtocolError: the documented error."""
+        """Consume `chunk` and return the frames that it completes.
+
+        Raise ProtocolError for any error that the parser documents.
+        """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """A subject of this target."""
+    """A parser under test, with the facts about it that the checks need."""
 
     name: str
     decoder: Callable[[], Decoder]
     resp3: bool = False
     limits: Limits | None = None
-    """What it must accept and refuse, if it follows the contract to the byte; None: not stated."""
+    """The limits of a parser that follows the contract in `scan.py` exactly, and None for
+    others."""
     states_reasons: bool = False
-    """Its error texts are those of the contract."""
+    """Whether its error messages must begin as the contract specifies."""
     serves: bool = False
-    """Its error texts are sent to the peer."""
+    """Whether it belongs to a server, which sends its error messages to the client."""
     commands: bool = False
-    """It reads what clients send, arrays of bulks, and nothing else."""
+    """Whether it reads only commands, which are arrays of bulk strings."""
     resumes: bool = True
-    """It keeps its place when bytes run out; False: it blocks, and the adapter starts it again."""
+    """Whether it continues a frame when more bytes arrive.
+
+    The adapter restarts blocking parsers.
+    """
     merges: frozenset[str] = frozenset()
-    """Distinctions that its values cannot tell; see `views.GROUPS`."""
+    """The distinctions between frames that its values lose, as keys of `views.GROUPS`."""
     encode: Callable[[Frame], bytes] | None = None
     modules: tuple[str, ...] = ()
-    """Whose lines count as its work."""
+    """The modules whose executed lines count as the parser's work."""
     variants: tuple[Implementation, ...] = ()
-    """Further modes of the same implementation, which the same inputs check too."""
+    """Other modes of the same parser, which are checked with the same inputs."""
     declines: Exemption | None = None
-    """Asked of each stream whether no verdict on it is fair."""
+    """The exemption for streams that this parser is not given, because no verdict would be fair."""
     serve: Callable[[bytes], bytes] | None = None
-    """A new server that has one connection: what the client sends, to the end, and all replies."""
+    """A function that sends bytes to a new server on one connection and returns all its replies."""
     guide: Implementation | None = None
-    """A twin in Python that reads the same bytes, because C code gives no coverage."""
+    """A Python parser that reads the same bytes to provide coverage for a parser written in C."""
 
     def __post_init__(self) -> None:
-        """What it declines may turn out not to be needed."""
+        """Register the `declines` exemption, so that it is reported if it is never used."""
         declare(() if self.declines is None else (self.declines,))
 
 
-@dataclasses.dataclass(slots=True)  # to freeze it would take 3 % of an execution
+@dataclasses.dataclass(slots=True)  # not frozen, because that would cost 3 % of an execution
 class Outcome:
-    """What came out of one stream: its frames, and the error that ended it, if one did."""
+    """The frames that a parser returned for one stream, and its error message if it failed."""
 
     frames: tuple[Frame, ...]
     error: str | None
 
 
 def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
-    """`subject` and its variants; a first one of RESP3 only where a byte of `data` could need it.
+    """Return the subject and those of its variants that should be checked with `data`.
 
-    None of them for a stream that the subject declines. Runs the guide, if there is one.
+    The RESP3 variants of a RESP2 subject are included only if `data` contains a RESP3 type byte.
+    The result is empty if the subject declines the stream. Also run the subject's guide, if it has
+    one.
     """
     if subject.declines is not None and subject.declines.excuses(data):
         return ()
@@ -80,7 +89,7 @@ def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
 
 
 def run(subject: Implementation, chunks: Iterable[bytes]) -> Outcome:
-    """Feed a fresh decoder; whatever is not the documented error escapes."""
+    """Feed the chunks to a new decoder. Any exception other than ProtocolError propagates."""
     decoder = subject.decoder()
     frames: list[Frame] = []
     try:

@@ -1,7 +1,7 @@
-"""The resource oracle of this target: work, allocation and memory stay linear in bytes received.
+"""The resource oracle: a parser's work, allocation and peak memory are linear in the input size.
 
-Quadratic costs hide in small inputs, so the frames of the input are also repeated until they are
-big enough to show them, in one piece and in many chunks.
+Small inputs do not reveal quadratic costs. So the input's frames are also repeated to make a larger
+stream, which is fed both in one piece and in many chunks.
 """
 
 from __future__ import annotations
@@ -16,22 +16,28 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PUMPED_BYTES: Final = 8192
-"""Size that frames are repeated to."""
+"""The stream size up to which the frames of an input are repeated."""
 CHUNKS: Final = 64
-"""Chunks that a stream is fed in; starting a frame again for each costs 32 times as much."""
+"""The number of chunks per stream. Restarting a frame at each chunk costs 32 times the work."""
 CHUNKED_BYTES: Final = 16 * 1024
-"""Longer inputs are measured in one piece only, so that one execution stays short."""
+"""The size above which an input is measured only in one piece, to keep executions short."""
 WORK: Final = resource.Bound(fixed=4000, per_byte=40)
-"""Lines. Per byte the reference needs 12 at most, redis-py 12 (many empty errors)."""
+"""The bound on executed lines.
+
+The reference and redis-py need at most 12 per input byte, the latter for many empty errors.
+"""
 VOLUME: Final = resource.Bound(fixed=512 * 1024, per_byte=128)
-"""Bytes allocated. Per byte the reference needs 3 at most, redis-py 29."""
+"""The bound on allocated bytes. Per input byte, the reference needs at most 3 and redis-py 29."""
 PEAK: Final = resource.Bound(fixed=512 * 1024, per_byte=256)
-"""Bytes in use at once. Per byte the reference needs 20 at most, redis-py 133 (many empty errors);
-the fixed part allows 1024 slots reserved on each of 32 levels, twice."""
+"""The bound on peak memory in bytes.
+
+Per input byte, the reference needs at most 20, and redis-py 133 for many empty errors. The fixed
+part is twice the size of 1024 reserved slots on each of 32 levels.
+"""
 
 
 def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
-    """Violation when `subject` needs more than the bounds for `data` or for what grows from it."""
+    """Raise Violation if the subject exceeds a bound on `data` or on a stream derived from it."""
     for how, chunks in _streams(subject, data, units):
         received = sum(map(len, chunks))
 
@@ -54,12 +60,13 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
 
 
 def _goes_on(_chunk: bytes) -> bool:
-    """Whether feeding more can still change the verdict."""
+    """Return whether the measurement needs more chunks, which ends once the work bound is
+    passed."""
     return not resource.exhausted()
 
 
 def require_small(subject: Implementation, data: bytes) -> None:
-    """Violation when `subject` needs more memory than the bound for `data` as it is."""
+    """Raise Violation if the subject exceeds the peak memory bound on `data` itself."""
     used = resource.peak(lambda: run(subject, (data,)))
     if used > PEAK.at(len(data)):
         raise Violation(
@@ -93,6 +100,6 @@ def _streams(
 
 
 def pieces(data: bytes) -> tuple[bytes, ...]:
-    """`data` in `CHUNKS` chunks of about the same size."""
+    """Split `data` into at most `CHUNKS` chunks of about the same size."""
     step = max(1, -(-len(data) // CHUNKS))
     return tuple(data[at : at + step] for at in range(0, len(data), step))

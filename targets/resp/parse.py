@@ -1,4 +1,5 @@
-"""Check: only the documented error, limits exact, and costs linear in the bytes received."""
+"""The `parse` check: a parser raises only documented errors, keeps its limits and scales
+linearly."""
 
 from __future__ import annotations
 
@@ -10,11 +11,14 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_ERROR_TEXT = 256
-"""Characters of the longest error text that is fit to be sent to a peer."""
+"""The maximum length, in characters, of an error message that a server sends to a client."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a promise is broken; anything undocumented that the subject raises escapes."""
+    """Raise Violation if the subject's frames, errors or resource use break the contract.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for variant in modes(subject, data):
         _check(data, variant)
 
@@ -63,5 +67,5 @@ def _require_verdict(subject: Implementation, outcome: Outcome, units: list[Unit
 
 
 def _reason(refusal: str) -> str:
-    """The refusal without what comes from the input."""
+    """Return the reason for a rejection without the part that quotes the input."""
     return refusal.partition(":")[0]

@@ -1,7 +1,7 @@
-"""Check `pubsub`: whatever a subscriber is sent, it gets over it.
+"""The `pubsub` check: a subscriber receives its messages and recovers from malformed replies.
 
-Applications ask for the next message in a loop and log what fails. A malformed reply that stays in
-the client's buffer makes that loop spin for ever, and no message comes again.
+Applications typically read messages in a loop and log any errors. If a malformed reply stays in the
+client's buffer, that loop spins forever and no further message arrives.
 """
 
 from __future__ import annotations
@@ -15,12 +15,18 @@ from fuzzfarm.targets.resp.frames import Array, Bulk, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MOST_BYTES: Final = 200
-"""Bytes of an input that are sent: its seeds are those of parsers, and some are long."""
+"""The number of input bytes that are sent.
+
+This check shares the parsers' seeds, which can be long.
+"""
 
 
 def check(data: bytes, _subject: object) -> None:
-    """Violation when `data` does not arrive as the text of a message, or when as bytes of their own
-    they make more messages and errors than they have lines."""
+    """Send `data` to a subscriber as the payload of a message, and then as raw bytes.
+
+    Raise Violation if the message does not arrive intact, or if the raw bytes cause more messages
+    and errors than they have lines.
+    """
     data = data[:MOST_BYTES]
     with contextlib.ExitStack() as stack:
         subscriber, server = _subscribed(stack)
@@ -31,15 +37,15 @@ def check(data: bytes, _subject: object) -> None:
         for _ in range(data.count(b"\n") + 3):
             try:
                 last = subscriber.get_message()
-            except Exception as error:  # which errors a parser may raise is for the check `parse`
+            except Exception as error:  # the `parse` check tests which errors are allowed
                 last = error
-        # A reply of which a part is missing is waited for each time.
+        # An incomplete reply causes a timeout on every call, which is correct.
         if last is not None and "Timeout" not in type(last).__name__:
             raise Violation("pubsub: one reply is read again and again", f"{last!r:.100}")
 
 
 def _subscribed(stack: contextlib.ExitStack) -> tuple[Any, socket.socket]:
-    """A `PubSub` of redis-py with its own parser, and the server's end of its first connection."""
+    """Return a subscribed `PubSub` that uses redis-py's Python parser, and the server's socket."""
     redis: Any = importlib.import_module("redis")
     ends: list[socket.socket] = []
 

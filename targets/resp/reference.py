@@ -1,8 +1,8 @@
-"""The reference parser: an incremental decoder whose work and memory are linear in bytes received.
+"""The reference parser: an incremental decoder whose work and memory are linear in the input size.
 
-It keeps the state of unfinished frames between chunks, so no chunk makes it start a frame again;
-it drops consumed bytes in big steps, so no element makes it copy the rest; and it looks for a
-line end only in bytes not looked at before.
+It keeps the state of incomplete frames between chunks, so it never restarts a frame. It drops
+consumed bytes in large steps, so it does not copy the buffer for each element. It searches each
+byte for a line end only once.
 """
 
 from __future__ import annotations
@@ -32,17 +32,17 @@ from fuzzfarm.targets.resp.frames import (
 )
 
 MAX_BULK: Final = 512 * 1024 * 1024
-"""Bytes of the longest bulk payload."""
+"""The maximum size of a bulk string, in bytes."""
 MAX_ARRAY: Final = 1024 * 1024
-"""Elements of the longest array, and pairs of the biggest map."""
+"""The maximum number of elements in an array, or of pairs in a map."""
 MAX_DEPTH: Final = 32
-"""Arrays inside each other that still parse."""
+"""The maximum nesting depth of aggregates."""
 MAX_PREALLOC: Final = 1024
-"""Slots that a claimed but not yet received count may reserve; this decoder reserves none."""
+"""The number of slots that a parser may reserve before elements arrive. This one reserves none."""
 MAX_ECHO: Final = 64
-"""Characters of the input that an error text repeats."""
+"""The maximum number of input characters that an error message quotes."""
 COMPACT_AT: Final = 64 * 1024
-"""Consumed bytes kept in front of the buffer before they are dropped."""
+"""The number of consumed bytes from which the buffer is compacted."""
 
 SIMPLE, ERROR, INTEGER, BULK, ARRAY = b"+-:$*"
 NULL3, DOUBLE, BOOLEAN, BIG, BULK_ERROR, VERBATIM, MAP, SET, PUSH, ATTRIBUTE = b"_,#(!=%~>|"
@@ -58,7 +58,7 @@ _UNSAFE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Limits:
-    """What a parser refuses: the stated numbers are still accepted, one more is not."""
+    """The limits of a parser. Each value itself is accepted, and anything larger is rejected."""
 
     bulk: int = MAX_BULK
     array: int = MAX_ARRAY
@@ -70,7 +70,7 @@ CONTRACT: Final = Limits()
 
 @dataclasses.dataclass(slots=True)
 class _Open:
-    """An aggregate whose frames are still coming."""
+    """An aggregate whose elements have not all arrived yet."""
 
     kind: int
     need: int
@@ -78,10 +78,10 @@ class _Open:
 
 
 class Decoder:
-    """Turns a stream in chunks of any size into frames.
+    """An incremental parser that turns chunks of any size into frames.
 
-    After an error the decoder has dropped its input and repeats the error for ever: where the next
-    frame starts is not known any more.
+    After an error, the start of the next frame is unknown. The decoder therefore drops its buffer
+    and raises the same error on every later call.
     """
 
     __slots__ = (
@@ -92,23 +92,24 @@ class Decoder:
     def __init__(
         self, *, resp3: bool = False, limits: Limits = CONTRACT, single: bool = False
     ) -> None:
-        """`single` stops behind the first frame, and `consumed` then tells its length."""
+        """Create a decoder. With `single`, it stops after one frame, whose size is `consumed`."""
         self._kinds = KINDS3 if resp3 else KINDS2
         self._limits = limits
         self._buffer = bytearray()
         self._pos = 0
         self._scan = 0
-        """No line end starts between `_pos` and here."""
+        """The position from which to search for a line end. None starts between `_pos` and here."""
         self._open: list[_Open] = []
         self._payload: tuple[int, int] | None = None
-        """Kind and length of a payload whose length line has been read."""
+        """The type byte and length of a payload whose header has been read."""
         self._failed = ""
         self._single = single
         self.consumed = 0
-        """Bytes read of what the last call had before it; those of an unfinished frame too."""
+        """The buffer position that the last `feed` reached, including parts of an incomplete
+        frame."""
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """Take `chunk`; return the frames that it completes. ProtocolError: see the class."""
+        """Consume `chunk` and return the frames that it completes, or raise ProtocolError."""
         if self._failed:
             raise ProtocolError(self._failed)
         self._buffer += chunk
@@ -165,7 +166,7 @@ class Decoder:
                 return
 
     def _settle(self, frame: Frame) -> Frame | None:
-        """Put `frame` into its aggregate; the outermost frame if that is complete now."""
+        """Add `frame` to the open aggregate. Return the top-level frame if that completes it."""
         levels = self._open
         while levels:
             top = levels[-1]
@@ -177,7 +178,7 @@ class Decoder:
         return frame
 
     def _line(self, kind: int, line: bytes) -> Frame | None:
-        """The frame that this line is; None: more of it follows."""
+        """Parse one line and return its frame, or None if a payload or elements must follow."""
         if kind == BULK:
             return self._open_payload(kind, line)
         if kind == ARRAY:
@@ -195,7 +196,7 @@ class Decoder:
         return _scalar3(kind, line)
 
     def _take_payload(self, kind: int, length: int) -> Frame | None:
-        """The frame of a payload, or None while bytes are missing; its trailer is not looked at."""
+        """Return the frame for a payload, or None if it is incomplete. Its CRLF is not verified."""
         end = self._pos + length
         if len(self._buffer) < end + 2:
             return None
@@ -235,9 +236,9 @@ class Decoder:
 def parse(
     buffer: bytes, *, resp3: bool = False, limits: Limits = CONTRACT
 ) -> tuple[Frame, int] | None:
-    """The first frame of `buffer` and its length in bytes; None when more bytes are needed.
+    """Return the first frame of `buffer` and its size in bytes, or None if it is incomplete.
 
-    The buffer is never changed. ProtocolError as for `Decoder`.
+    The buffer is not modified. Raise ProtocolError if the frame is invalid.
     """
     decoder = Decoder(resp3=resp3, limits=limits, single=True)
     frames = decoder.feed(buffer)
@@ -272,7 +273,7 @@ def _aggregate(kind: int, items: list[Frame]) -> Frame:
 
 
 def _integer(line: bytes) -> int:
-    """A decimal number of 64 bits; ProtocolError for anything else."""
+    """Parse a signed 64-bit decimal integer. Raise ProtocolError for anything else."""
     if len(line) < 19 and _INTEGER.fullmatch(line):
         return int(line)
     digits = line.lstrip(b"+-").lstrip(b"0") if _INTEGER.fullmatch(line) else b""
@@ -297,6 +298,6 @@ def _big(line: bytes) -> Frame:
 
 
 def quoted(text: str) -> str:
-    """`text` fit to be repeated to a peer: bounded, and free of anything that could end a line."""
+    """Return `text` truncated and with control characters escaped, for use in an error reply."""
     safe = _UNSAFE.sub(lambda found: f"\\x{ord(found[0]):02x}", text[: MAX_ECHO + 1])
     return safe if len(safe) <= MAX_ECHO else f"{safe[:MAX_ECHO]}…"

@@ -1,11 +1,11 @@
-"""Check: what a client makes of well-formed replies, however they reach it.
+"""The `replies` check: a redis-py client returns the right value for every well-formed reply.
 
-A reply as a server documents it raises nothing; nothing of it is lost; its value does not depend
-on the parser, on asyncio, on a pipeline, on pushes before it, nor on decoding but for the texts.
-Protocols give the same value where the release promises it: `legacy_responses=False` is said to
-make the value independent of the protocol, and the default to have that of RESP2.
+A reply in a documented form must not cause an exception or lose data. The returned value must not
+depend on the parser, on asyncio, on a transaction or on a preceding push. `decode_responses` may
+only turn bytes into strings. Protocol versions must agree where redis-py documents that: the
+default must return the RESP2 value, and `legacy_responses=False` must make both versions equal.
 
-Malformed replies are not given: redis-py promises nothing of its callbacks there.
+Malformed replies are not sent, because redis-py guarantees nothing about its callbacks for them.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ UNIFIED: Final = frozenset(
         *(b"CLIENT GETNAME", b"GEOHASH"),
     )
 )
-"""What the tables of redis-py's page "Migrate to Unified Responses" name."""
+"""The commands listed in the tables of redis-py's page "Migrate to Unified Responses"."""
 STEPS: Final = {
     "decode": "decode_responses",
     "asynchronous": "asyncio",
@@ -50,7 +50,7 @@ CHANGES: Final[tuple[tuple[str, ...], ...]] = (
     *(("decode",), ("asynchronous",), ("hiredis",), ("pipelined",), ("asynchronous", "hiredis")),
     *(("decode", "hiredis"), ("decode", "asynchronous"), ("asynchronous", "pipelined")),
 )
-"""Taken one step after the other, so that the step that matters is named."""
+"""Sequences of client options. They are enabled one at a time, so a finding names its cause."""
 ERRORS: Final = (
     *("ERR unknown command 'x'", "ERR", "WRONGTYPE Operation against a key", "NOAUTH x.", "OOM x"),
     *("MOVED 3999 127.0.0.1:6381", "MOVED 3999 :6381", "MOVED 3999 ::1:6381", "NOPERM x", "BUSY"),
@@ -73,23 +73,29 @@ PUSHES: Final = (
     Push((Bulk(b"FAILED_OVER"), Integer(4), Array((Bulk(b"1"),)))),
     Push((Bulk(b"unheard-of"), Bulk(b"x"))),
 )
-"""Some tell of maintenance; the connection that had one is not used again."""
+"""Push messages to send before a reply.
+
+Some announce maintenance, so the connection is dropped afterwards.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Case:
-    """What is asked, and around it."""
+    """One test case: a command and its reply, with an optional error reply and preceding pushes."""
 
     name: str
     exchange: Exchange
     error: str
     pushes: tuple[Frame, ...]
     text: bool
-    """All of the reply is UTF-8, so that it can be decoded."""
+    """Whether the whole reply is valid UTF-8 and `decode_responses` applies to it."""
 
 
 def check(data: bytes, clients: Clients) -> None:
-    """Violation when a promise is broken; anything undocumented that the client raises escapes."""
+    """Generate a reply from `data`, and raise Violation if a client returns a wrong value for it.
+
+    Exceptions that the client does not document propagate and count as crashes.
+    """
     said = asked.read(data)
     if said is None:
         return
@@ -117,7 +123,7 @@ def check(data: bytes, clients: Clients) -> None:
 def _require_change(
     clients: Clients, case: _Case, seen: tuple[Way, Any], change: tuple[str, ...]
 ) -> None:
-    """The value is the same read in other ways, and behind a push."""
+    """Raise Violation if the options in `change` or a preceding push change the returned value."""
     way, value = before = seen
     for step in change:
         other = dataclasses.replace(before[0], **{step: True})
@@ -135,7 +141,7 @@ def _require_change(
 
 
 def _value(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
-    """What the client makes of the reply; Violation where it says that it is none."""
+    """Return the client's value for the reply. Raise Violation if the client rejects the reply."""
     try:
         return _ask(clients, case, way, pushes)
     except clients.errors.RedisError as error:
@@ -166,13 +172,13 @@ def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()
     replies = [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
     if way.pipelined:
         queued = [wire(Simple("OK")), wire(Simple("QUEUED"))]
-        # A transaction is sent in one go: the answers come one after the other.
+        # The client sends MULTI, the command and EXEC together, and each gets one reply.
         replies = [*queued, b"*1\r\n" + said]
     return clients.ask(way, call, replies)
 
 
 def _require_error(clients: Clients, case: _Case, way: Way) -> None:
-    """An error reply is raised as one of the documented errors, with what it says."""
+    """Raise Violation unless an error reply raises a RedisError, with the right redirect target."""
     if not clients.can(way):
         return
     try:
@@ -188,7 +194,7 @@ def _require_error(clients: Clients, case: _Case, way: Way) -> None:
 
 
 def _require_whole(case: _Case, value: Any) -> None:
-    """The value is of the documented type and holds all that the reply says."""
+    """Raise Violation unless the value has the documented type and all the data of the reply."""
     exchange = case.exchange
     if exchange.kinds and type(value) not in exchange.kinds and value is not None:
         found = type(value).__name__
@@ -216,7 +222,7 @@ def _require_equal(case: _Case, left: Any, right: Any, what: str) -> None:
 
 
 def _same(left: Any, right: Any) -> bool:
-    """Equal, and of the same types all the way down."""
+    """Return whether two values are equal and have the same types at every level."""
     if type(left) is not type(right):
         return False
     if isinstance(left, dict):
@@ -229,7 +235,7 @@ def _same(left: Any, right: Any) -> bool:
 
 
 def _decoded(value: Any) -> Any:
-    """`value` with its bytes as text."""
+    """Return `value` with all bytes in it decoded to strings."""
     match value:
         case bytes():
             return value.decode()
@@ -242,7 +248,7 @@ def _decoded(value: Any) -> Any:
 
 
 def _parts(value: Any) -> Iterator[object]:
-    """Every text and number in `value`, keys too."""
+    """Yield every string and number in `value`, including dictionary keys."""
     match value:
         case dict():
             for key, part in value.items():
@@ -256,7 +262,10 @@ def _parts(value: Any) -> Iterator[object]:
 
 
 def _plain(value: object) -> object:
-    """A number where it reads as one, else text: protocols differ in how they say numbers."""
+    """Normalize a scalar to a number if possible, else a string.
+
+    RESP2 sends many numbers as text.
+    """
     if isinstance(value, bytes):
         value = value.decode("utf-8", "replace")
     if isinstance(value, str):

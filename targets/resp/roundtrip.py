@@ -1,4 +1,4 @@
-"""Check: what an encoder writes, the parser reads back as the same frames."""
+"""The `roundtrip` check: encoding frames and parsing the result returns the same frames."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a frame does not come back; undocumented errors escape."""
+    """Raise Violation if an encoded frame is parsed as something else.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for variant in modes(subject, data):
         if variant.commands:
             _require_back(_commands(data), variant, "a value does not come back")
@@ -23,7 +26,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _commands(data: bytes) -> list[Frame]:
-    """`SET` of a key and a value made from the input, then `GET` of the same key."""
+    """Return a SET command whose key and value come from `data`, and a GET of the same key."""
     cut = data[0] % len(data) if data else 0
     key, value = Bulk(data[1 : 1 + cut]), Bulk(data[1 + cut :])
     return [Array((Bulk(b"SET"), key, value)), Array((Bulk(b"GET"), key))]

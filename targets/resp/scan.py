@@ -1,7 +1,7 @@
-"""A second, small reading of the contract: which bytes must be accepted, refused, or waited for.
+"""An independent statement of the parser contract: which bytes are valid, invalid or incomplete.
 
-It reads a whole stream at once, knows no frames, and shares no code with the reference parser, so
-that both would have to be wrong in the same way for an error to stay unseen.
+The scanner reads a whole stream at once, builds no frames and shares no parsing code with the
+reference parser. A bug therefore goes unnoticed only if both have it.
 """
 
 from __future__ import annotations
@@ -20,47 +20,47 @@ PAIRED: Final = b"%|"
 NOT_A_NUMBER: Final = "invalid integer"
 _DOUBLE_CHARACTERS: Final = frozenset(b"0123456789+-.eE")
 _new: Final = tuple.__new__
-"""Maker of a named tuple, in a third of the time that its class takes."""
+"""A constructor for named tuples that is three times as fast as calling their class."""
 
 
 class Token(NamedTuple):
-    """One frame's first line, and its payload if it has one."""
+    """The header line of one frame, and its payload if it has one."""
 
     kind: int
     line: bytes | None
-    """None: the line end is missing; `payload` then holds what there is of the line."""
+    """The line after the type byte. None if its CRLF is missing; `payload` then holds the rest."""
     depth: int
-    """Aggregates around it."""
+    """The number of enclosing aggregates."""
     owner: int
-    """Where the aggregate around it starts; -1: none."""
+    """The offset of the enclosing aggregate in the stream, or -1 at the top level."""
     key: bool
-    """It stands where a map wants a key."""
+    """Whether the frame is a key of a map or an attribute."""
     inside: int
-    """Kind of the aggregate around it; 0: none."""
+    """The type byte of the enclosing aggregate, or 0 at the top level."""
     payload: bytes | None
 
 
 class Unit(NamedTuple):
-    """One frame at the outermost level, complete or not."""
+    """One top-level frame, which may be incomplete or invalid."""
 
     start: int
     end: int
     complete: bool
     refusal: str
-    """Why it must be refused: how the error text begins; empty: nothing wrong so far."""
+    """The start of the error message that the frame must cause, or empty if it is valid so far."""
     tokens: list[Token]
 
 
 class Refused(Exception):
-    """The contract refuses the frame."""
+    """The contract requires a parser to reject this frame."""
 
 
 def scan(
     data: bytes, *, resp3: bool = False, limits: Limits = CONTRACT, with_tokens: bool = True
 ) -> list[Unit]:
-    """The outermost frames of `data`; only the last one may be incomplete or refused.
+    """Return the top-level frames of `data`. Only the last one may be incomplete or invalid.
 
-    Tokens take half of the time; without them each unit has an empty list.
+    Collecting tokens takes half of the time. Without `with_tokens`, each token list is empty.
     """
     units: list[Unit] = []
     at = 0
@@ -80,7 +80,7 @@ def scan(
 
 
 def _frame(data: bytes, at: int, tokens: list[Token] | None, *, resp3: bool, limits: Limits) -> int:
-    """Where the frame that starts at `at` ends; -1: bytes are missing."""
+    """Return the end offset of the frame that starts at `at`, or -1 if it is incomplete."""
     lines = LINES3 if resp3 else LINES2
     payloads = PAYLOADS3 if resp3 else PAYLOADS2
     aggregates = AGGREGATES3 if resp3 else AGGREGATES2
@@ -128,7 +128,7 @@ def _frame(data: bytes, at: int, tokens: list[Token] | None, *, resp3: bool, lim
 
 
 def _payload(data: bytes, at: int, kind: int, length: int, tokens: list[Token] | None) -> int:
-    """The place behind a payload, which the last token gets; -1: bytes are missing."""
+    """Store a payload in the last token and return its end offset, or -1 if it is incomplete."""
     if length == -1:
         return at
     if length == -2 or at + length + 2 > len(data):
@@ -142,14 +142,14 @@ def _payload(data: bytes, at: int, kind: int, length: int, tokens: list[Token] |
 
 
 def _count(kind: int, line: bytes | None, depth: int, limits: Limits) -> int:
-    """As `_length`, for an aggregate inside `depth` others: too deep before its line is read."""
+    """Parse an aggregate's count like `_length`, after checking its nesting depth."""
     if depth >= limits.depth:
         raise Refused(f"array nesting deeper than {limits.depth} levels")
     return _length(kind, line, limits.array)
 
 
 def _length(kind: int, line: bytes | None, limit: int) -> int:
-    """A length or count; -1: null; -2: the line end is missing."""
+    """Parse a length or count. Return -1 for null, and -2 if the line is incomplete."""
     if line is None:
         return -2
     value = number(line)
@@ -161,8 +161,8 @@ def _length(kind: int, line: bytes | None, limit: int) -> int:
 
 
 def number(line: bytes) -> int | None:
-    """The 64-bit number that the contract reads from `line`; None: it is refused."""
-    if len(line) < 19 and line.isdigit():  # nearly all are, and these have room
+    """Return the 64-bit integer in `line`, or None if the contract rejects it."""
+    if len(line) < 19 and line.isdigit():  # the usual case, which cannot overflow
         return int(line)
     digits = line[1:] if line[:1] in (b"+", b"-") else line
     if not digits.isdigit():
@@ -209,7 +209,7 @@ def _is_double(line: bytes) -> bool:
 
 
 def is_broken(unit: Unit) -> bool:
-    """Whether the RESP specification, stricter than the contract, forbids what is there."""
+    """Return whether the frame violates the RESP specification, which is stricter than `scan`."""
     for token in unit.tokens:
         line = token.line if token.line is not None else (token.payload or b"")[:-1]
         if b"\r" in line or b"\n" in line:

@@ -1,6 +1,7 @@
-"""Check: a server answers every command with one well-formed reply, and gives values back as sent.
+"""The `serve` check: a server sends one well-formed reply per command and returns values intact.
 
-The input is sent as it is, and split into a key and a value of a conversation of its own.
+The input is first sent unchanged. It is then split into a key and a value for a fixed sequence of
+commands.
 """
 
 from __future__ import annotations
@@ -24,16 +25,22 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 Serve = Callable[[bytes], bytes]
 Wanted = bytes | type[Error] | None
-"""A value, an error reply, or no value."""
+"""An expected reply: a string, any error reply, or null."""
 MAX_SENT = 16 * 1024
-"""Bytes of an input that are sent: the replies must fit the sockets' buffers."""
+"""The number of input bytes that are used, limited so that all replies fit the socket buffers."""
 AFTER_ERROR_EVERY = 64
-"""One of so many inputs asks for a command behind an error. What it finds does not depend on the
-input, and a server that fails it must not fail on every input: nothing else would be found."""
+"""One in this many inputs also tests a command after an error reply.
+
+That result does not depend on the input, so testing it every time would hide all other bugs of a
+server that fails it.
+"""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a reply is malformed, missing or wrong; what escapes the server escapes."""
+    """Raise Violation if a reply is malformed, missing or wrong.
+
+    The server's exceptions propagate.
+    """
     if subject.serve is None:
         return
     data = data[:MAX_SENT]
@@ -56,12 +63,13 @@ def check(data: bytes, subject: Implementation) -> None:
     )
     if b"\r" in value or b"\n" in value:
         _require(subject.serve, "to an unknown command", [([b"?" + value], Error)])
-    if zlib.crc32(data) % AFTER_ERROR_EVERY == 1:  # not the empty input, with which workers begin
+    # Excludes the empty input, which workers run first.
+    if zlib.crc32(data) % AFTER_ERROR_EVERY == 1:
         _require(subject.serve, "after an error", [([b"GET"], Error), ([b"PING"], b"PONG")])
 
 
 def _require(serve: Serve, what: str, talk: list[tuple[list[bytes], Wanted]]) -> None:
-    """Violation unless each command of the conversation gets the reply that it wants."""
+    """Send the commands in `talk`, and raise Violation unless each gets its expected reply."""
     request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in talk)
     replies = _replies(what, serve(request))
     if len(replies) != len(talk):
@@ -76,7 +84,7 @@ def _require(serve: Serve, what: str, talk: list[tuple[list[bytes], Wanted]]) ->
 
 
 def _replies(what: str, sent: bytes) -> list[Frame]:
-    """The replies that a client reads; Violation when they end in the middle, or are none."""
+    """Parse the bytes that a server sent. Raise Violation if they are malformed or truncated."""
     decoder = Decoder(resp3=True)
     try:
         replies = decoder.feed(sent)
@@ -88,7 +96,7 @@ def _replies(what: str, sent: bytes) -> list[Frame]:
 
 
 def _is(reply: Frame, want: Wanted) -> bool:
-    """Whether the reply says it: a server may send a line where a bulk would do."""
+    """Return whether the reply is the expected one. A simple string may replace a bulk string."""
     match reply:
         case Bulk(data):
             return data == want

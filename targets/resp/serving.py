@@ -1,7 +1,8 @@
-"""The reference server: one connection's commands in, its replies out, as the contract has it.
+"""A minimal reference server for the `serve` check, which handles one connection in memory.
 
-A protocol error is answered, the input that came with it is dropped, and the connection stays
-open; input that holds no whole frame within the cap is answered, and the connection is closed.
+After a protocol error it sends an error reply, drops the buffered input and keeps the connection
+open. If `MAX_INPUT` bytes do not complete a frame, it sends an error reply and closes the
+connection.
 """
 
 from __future__ import annotations
@@ -21,11 +22,11 @@ from fuzzfarm.targets.resp.frames import (
 from fuzzfarm.targets.resp.reference import Decoder, quoted
 
 MAX_INPUT: Final = 1024 * 1024
-"""Bytes that a connection may hold without a whole frame."""
+"""The number of bytes that a connection may buffer without completing a frame."""
 
 
 class Connection:
-    """State of one connection: its parser, and the keys of a store of its own."""
+    """The state of one connection: its parser and its private key-value store."""
 
     def __init__(self, decoder: type[Decoder] = Decoder) -> None:
         self._new = decoder
@@ -35,7 +36,8 @@ class Connection:
         self.closed = False
 
     def receive(self, chunk: bytes) -> bytes:
-        """Take bytes from the client; the replies to the commands that they complete."""
+        """Consume bytes from the client, and return the replies to the commands that they
+        complete."""
         if self.closed:
             return b""
         replies: list[Frame] = []

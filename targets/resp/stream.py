@@ -1,4 +1,4 @@
-"""A grammar of streams, for Hypothesis: frames of all types in each other, and how they break."""
+"""A grammar that generates streams of nested frames of all types, some of them malformed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_DEPTH: Final = 5
 BROKEN: Final = 0.06
-"""How often a part is not what it should be."""
+"""The probability that a length, a line end or the end of the stream is corrupted."""
 LINES: Final = (
     *(b"OK", b"", b"1", b"-1", b"1.5", b"inf", b"-inf", b"nan", b"1e5", b"t", b"f", b"PING"),
     *(b"\xff", b"a\nb", b"a\rb", b"ERR no", b"9223372036854775807", b"3492890328409238509324850"),
@@ -19,7 +19,7 @@ LINES: Final = (
 
 
 def stream(draw: Draw) -> bytes:
-    """Some frames, one after the other; sometimes cut short."""
+    """Generate one to four frames, and sometimes truncate the result."""
     sent = b"".join(_frame(draw, 0) for _ in range(draw.integer(1, 4)))
     return sent[: draw.integer(0, len(sent))] if draw.chance(BROKEN) else sent
 

@@ -1,7 +1,7 @@
-"""Adapters: every implementation behind the same small interface, imported only when asked for.
+"""Adapters that give every parser the same interface. Each imports its package only when called.
 
-Each turns the implementation's documented errors into ProtocolError and its values into frames;
-whatever else escapes is a crash. Old releases keep the same parsers in other places.
+An adapter converts documented errors to ProtocolError, and values to frames. Any other exception is
+a crash. The adapters also find the parsers in older releases, where the modules have other names.
 """
 
 from __future__ import annotations
@@ -25,7 +25,11 @@ from fuzzfarm.targets.resp.values import to_frame
 from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer, Script
 
 REDIS_MERGES: Final = frozenset({"simple as bulk", "error without text"})
-"""redis-py hands over bytes for lines and bulks alike, and errors by class, without their code."""
+"""The distinctions that redis-py loses.
+
+It returns bytes for both simple and bulk strings, and maps errors to exception classes without
+their code.
+"""
 REDIS3_MERGES: Final = REDIS_MERGES | {
     "verbatim as bulk",
     "big number as integer",
@@ -47,7 +51,7 @@ HIREDIS_MERGES: Final = frozenset(
 
 
 def reference() -> Implementation:
-    """The farm's own parser, RESP2 as the contract has it."""
+    """Return the reference parser in RESP2 mode, which follows the contract exactly."""
     return Implementation(
         name="reference",
         decoder=faulty.decoder(),
@@ -62,7 +66,7 @@ def reference() -> Implementation:
 
 
 def reference_resp3() -> Implementation:
-    """The farm's own parser with the types of RESP3; what others are compared with."""
+    """Return the reference parser in RESP3 mode, which is also a baseline for other parsers."""
     return Implementation(
         name="reference-resp3",
         decoder=functools.partial(faulty.decoder(), resp3=True),
@@ -76,7 +80,7 @@ def reference_resp3() -> Implementation:
 
 
 class _Connection:
-    """What a redis-py parser wants to know of its connection."""
+    """A stand-in for a redis-py connection, with the attributes that its parsers read."""
 
     socket_timeout = 0.1
 
@@ -90,18 +94,19 @@ PUSH_HANDLERS: Final = (
     "pubsub_push_handler_func",
     "invalidation_push_handler_func",
 )
-"""Where redis-py's parsers of RESP3 leave a push, by release; without one it is dropped."""
+"""The push handler attributes of redis-py's parsers, by release. Unhandled pushes are dropped."""
 
 
 class ConnectedParser:
-    """A parser of redis-py on a connection, and how to ask it for replies that stay bytes."""
+    """A redis-py parser that is attached to a connection and reads replies without decoding
+    them."""
 
     def __init__(self, parser_class: type[Any], connection: object, *, pushes: bool) -> None:
         self.parser = parser_class(65536)
         self.parser.on_connect(connection)
         self._options: dict[str, bool] = {"disable_decoding": True}
         if pushes:
-            # A push that nobody asked for goes to a handler and is not seen; asked for, it is.
+            # Without `push_request`, the parser passes a push to its handler and skips it.
             self._options["push_request"] = True
             handle = getattr(self.parser, "handle_push_response", None)
             taken = _later if inspect.iscoroutinefunction(handle) else _now
@@ -110,7 +115,7 @@ class ConnectedParser:
                     setattr(self.parser, name, taken)
 
     def read(self) -> Any:
-        """The next reply, or a coroutine that gives it."""
+        """Return the next reply, or a coroutine for it if the parser is asynchronous."""
         return self.parser.read_response(**self._options)
 
 
@@ -123,7 +128,7 @@ def _now(response: Any) -> Any:
 
 
 class RedisDecoder:
-    """redis-py's Python parser on a socket with a read time-out; replies stay bytes."""
+    """A `Decoder` that runs a redis-py parser on an in-memory socket with a read timeout."""
 
     def __init__(
         self, parser_class: type[Any], errors: ModuleType, encoder: object, *, resp3: bool
@@ -134,28 +139,28 @@ class RedisDecoder:
         self._connected = ConnectedParser(parser_class, connection, pushes=resp3)
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """See `Decoder`."""
+        """Consume `chunk` and return the frames that it completes."""
         if chunk:
             self._server.chunks.append(chunk)
         frames: list[Frame] = []
         try:
             while True:
                 frames.append(to_frame(self._connected.read()))
-        except (self._errors.TimeoutError, TimeoutError):  # connections take either
+        except (self._errors.TimeoutError, TimeoutError):  # connections handle both
             return frames
         except self._errors.RedisError as error:
             raise ProtocolError(str(error), tuple(frames)) from error
 
 
 def _redis(parser: str, *, resp3: bool) -> Callable[[], RedisDecoder]:
-    """A maker of decoders; `parser` is the class, or what stood in its place in old releases."""
+    """Return a factory of decoders for the class named `parser`, or its equivalent before 5.0."""
     redis_connection = importlib.import_module("redis.connection")
     errors = importlib.import_module("redis.exceptions")
     try:
         parsers: ModuleType = importlib.import_module("redis._parsers")
         parser_class = getattr(parsers, parser)
         encoder_class = parsers.Encoder
-    except ModuleNotFoundError:  # before 5.0
+    except ModuleNotFoundError:  # before redis-py 5.0
         if resp3:
             raise
         parser_class = redis_connection.PythonParser
@@ -165,7 +170,7 @@ def _redis(parser: str, *, resp3: bool) -> Callable[[], RedisDecoder]:
 
 
 def redis_py() -> Implementation:
-    """redis-py's parser of RESP2 written in Python."""
+    """Return the adapter for redis-py's pure-Python RESP2 parser."""
     return Implementation(
         name="redis-py",
         decoder=_redis("_RESP2Parser", resp3=False),
@@ -175,7 +180,7 @@ def redis_py() -> Implementation:
 
 
 def redis_py_resp3() -> Implementation:
-    """redis-py's parser of RESP3 written in Python."""
+    """Return the adapter for redis-py's pure-Python RESP3 parser."""
     return Implementation(
         name="redis-py-resp3",
         decoder=_redis("_RESP3Parser", resp3=True),
@@ -189,7 +194,7 @@ _NOTHING: Final = object()
 
 
 class _HiredisDecoder:
-    """hiredis.Reader, replies as bytes."""
+    """A `Decoder` that runs `hiredis.Reader` without decoding strings."""
 
     def __init__(self, module: Any) -> None:
         self._documented = module.ProtocolError
@@ -200,7 +205,7 @@ class _HiredisDecoder:
         )
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """See `Decoder`."""
+        """Consume `chunk` and return the frames that it completes."""
         frames: list[Frame] = []
         self._reader.feed(chunk)
         try:
@@ -209,7 +214,8 @@ class _HiredisDecoder:
         except self._documented as error:
             raise ProtocolError(str(error), tuple(frames)) from error
         except TypeError as error:
-            # Since 3.1.1 this is how it says that Python's dict and set hold no aggregate as a key.
+            # Since 3.1.1, hiredis raises TypeError on purpose for an aggregate as a dict or set
+            # key.
             if "unhashable" not in str(error):
                 raise
             raise ProtocolError(str(error), tuple(frames)) from error
@@ -217,7 +223,7 @@ class _HiredisDecoder:
 
 
 def hiredis() -> Implementation:
-    """hiredis, the C parser, with all types of RESP3."""
+    """Return the adapter for hiredis, the C parser, which reads RESP2 and RESP3."""
     module = importlib.import_module("hiredis")
     return Implementation(
         name="hiredis",
@@ -231,7 +237,7 @@ def hiredis() -> Implementation:
 
 
 class _FakeredisDecoder:
-    """The command parser behind fakeredis's TCP handler, which feeds it line by line."""
+    """A `Decoder` that feeds fakeredis's command parser line by line, as its TCP handler does."""
 
     def __init__(self, socket_class: type[Any], documented: type[Exception]) -> None:
         self._commands: list[Frame] = []
@@ -239,7 +245,7 @@ class _FakeredisDecoder:
         self._documented = documented
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """See `Decoder`."""
+        """Consume `chunk` and return the commands that it completes."""
         try:
             for line in io.BytesIO(chunk):
                 self._socket.sendall(line)
@@ -251,22 +257,22 @@ class _FakeredisDecoder:
 
 
 class _Dry(Exception):
-    """The bytes have run out under a reader that blocks."""
+    """A blocking reader needs more bytes than have arrived."""
 
 
 class _Blocking(io.RawIOBase):
-    """A stream that would block where its bytes end."""
+    """A stream that raises `_Dry` wherever a real stream would block."""
 
     def __init__(self, data: bytearray) -> None:
         self.data = data
         self.at = 0
 
     def readable(self) -> bool:
-        """Yes."""
+        """Return True, because the stream supports reading."""
         return True
 
     def readline(self, _size: int | None = -1, /) -> bytes:
-        """One line, as a blocking stream gives it."""
+        """Return the next complete line, or raise `_Dry`."""
         end = self.data.find(b"\n", self.at) + 1
         if not end:
             raise _Dry
@@ -274,7 +280,7 @@ class _Blocking(io.RawIOBase):
         return line
 
     def read(self, size: int = -1, /) -> bytes:
-        """Exactly `size` bytes, or all that will ever come when `size` is negative: never."""
+        """Return exactly `size` bytes, or raise `_Dry`. A negative size would block forever."""
         if size < 0 or self.at + size > len(self.data):
             raise _Dry
         data, self.at = bytes(self.data[self.at : self.at + size]), self.at + size
@@ -282,10 +288,10 @@ class _Blocking(io.RawIOBase):
 
 
 class _FakeredisReaderDecoder:
-    """The blocking reader of fakeredis before 2.33.
+    """A `Decoder` for the blocking reader that fakeredis had before 2.33.
 
-    A blocking read waits in the middle of a command. Here it is started again on the same command
-    once there are more bytes, which gives the same values.
+    A blocking read would wait in the middle of a command. This adapter instead restarts the command
+    when more bytes arrive, which produces the same values.
     """
 
     def __init__(self, reader_class: type[Any]) -> None:
@@ -293,7 +299,7 @@ class _FakeredisReaderDecoder:
         self._reader_class = reader_class
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """See `Decoder`."""
+        """Consume `chunk` and return the commands that it completes."""
         self._data += chunk
         stream = _Blocking(self._data)
         frames: list[Frame] = []
@@ -309,10 +315,10 @@ class _FakeredisReaderDecoder:
 
 
 def _fakeredis_socket(base: type[Any]) -> type[Any]:
-    """A fake socket that parses as `base` does and keeps the commands instead of running them."""
+    """Return a subclass of the fake socket `base` that records commands instead of running them."""
 
     class Capturing(base):  # type: ignore[misc]
-        """No server, no commands: only the parser, and what it calls."""
+        """A fake socket without a server, which has only the parser and the attributes it uses."""
 
         class _server:
             server_type = "redis"
@@ -327,7 +333,7 @@ def _fakeredis_socket(base: type[Any]) -> type[Any]:
             self._parser.send(None)
 
         def __del__(self) -> None:
-            """Nothing was opened."""
+            """Do nothing, because no connection was opened."""
 
         def sendall(self, data: bytes) -> None:
             self._parser.send(data)
@@ -339,7 +345,7 @@ def _fakeredis_socket(base: type[Any]) -> type[Any]:
 
 
 def fakeredis() -> Implementation:
-    """The command parser of fakeredis's TCP server."""
+    """Return the adapter for the command parser of fakeredis's TCP server."""
     tcp: Any = None
     for place in ("fakeredis._clients._tcp_server", "fakeredis._tcp_server"):
         try:

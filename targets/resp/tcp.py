@@ -1,4 +1,4 @@
-"""Servers of others, made to serve one connection in this thread, over a real pair of sockets."""
+"""Runs a third-party server for one connection in the current thread, over a real socket pair."""
 
 from __future__ import annotations
 
@@ -9,14 +9,17 @@ from types import ModuleType
 from typing import Final
 
 BUFFER_BYTES: Final = 4 * 1024 * 1024
-"""What the pair of sockets holds: a request is sent before the server reads, and all replies wait
-until it is done."""
+"""The buffer size of the socket pair.
+
+It must hold the whole request and all replies, because the client and the server do not run at the
+same time.
+"""
 
 
 def tcp_server(module: ModuleType) -> Callable[[bytes], bytes]:
-    """The TCP server of fakeredis: its own handler of requests, on one connection of a new server.
+    """Return a function that sends a request to a new fakeredis TCP server and returns its replies.
 
-    The client sends everything and closes its side, so the handler comes to its end.
+    The client sends everything and then shuts down its side, so that the request handler returns.
     """
 
     def serve(request: bytes) -> bytes:
@@ -39,9 +42,9 @@ def tcp_server(module: ModuleType) -> Callable[[bytes], bytes]:
 
 
 def _rest(end: socket.socket) -> bytes:
-    """Everything that is still to be read, to the end of the stream."""
+    """Read from the socket until the end of the stream."""
     parts: list[bytes] = []
-    # A server that closes before it has read everything resets; its replies come before that.
+    # A server that closes with unread input resets the connection, after sending its replies.
     with contextlib.suppress(ConnectionResetError):
         while part := end.recv(1 << 16):
             parts.append(part)

@@ -1,4 +1,4 @@
-"""Splits a stream into pieces that leave it readable when they are left out whole."""
+"""Splits a stream into tokens that the minimizer can remove without cutting a line or payload."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ _MAX_DIGITS: Final = 9
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """The pieces of `data`, in order: headers of aggregates, values with their payloads, the rest.
+    """Split `data` into aggregate headers, scalars with their payloads, and any incomplete rest.
 
-    They join to `data`, whatever it is. A payload ends where its length says, or with `data`.
+    Joining the tokens always returns `data`. A payload ends at its declared length, or at the end
+    of `data`.
 
     >>> tokens(b"*2\\r\\n$3\\r\\nGET\\r\\n:1\\r\\nrest")
     [b'*2\\r\\n', b'$3\\r\\nGET\\r\\n', b':1\\r\\n', b'rest']

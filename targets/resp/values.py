@@ -1,4 +1,4 @@
-"""Native values, as clients of the protocol return them, made into frames."""
+"""Converts the Python values that Redis clients return into frames."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from fuzzfarm.targets.resp.frames import (
 
 
 def to_frame(value: object, list_class: Callable[[object], str] | None = None) -> Frame:
-    """Native values as frames, at any depth without recursion; a Set from a `set`.
+    """Convert a Python value to a frame. This does not recurse, so any depth works.
 
-    `list_class` names the frame of a list value: `array` or `push`.
+    `list_class` returns `array` or `push` to choose the frame type for a list.
     """
     done: list[Frame] = []
     waiting: list[tuple[object, int]] = [(value, -1)]

@@ -1,4 +1,4 @@
-"""Frames made comparable between implementations whose values tell fewer things apart."""
+"""Normalizes frames so that parsers can be compared even if their values lose some distinctions."""
 
 from __future__ import annotations
 
@@ -34,17 +34,18 @@ GROUPS: Final = {
     "error without text": (),
     "map as dictionary": (),
 }
-"""Merge → the two kinds of frame that it makes one; those without are a matter of the value."""
+"""The two frame types that each merge treats as equal. A merge without types changes values."""
 
 MAX_DIGITS: Final = 4300
-"""Python makes no integer of more."""
+"""The maximum number of digits that Python converts to an integer."""
 
 Item = tuple[str, object]
 
 
 @functools.cache
 def groups(merges: frozenset[str]) -> dict[str, str]:
-    """Kind → the kind that stands for its group, under all `merges` together."""
+    """Map each frame type to the representative of the types that `merges` treats as equal to
+    it."""
     leader: dict[str, str] = {}
 
     def find(kind: str) -> str:
@@ -60,7 +61,10 @@ def groups(merges: frozenset[str]) -> dict[str, str]:
 
 
 def view(frames: Iterable[Frame], merges: frozenset[str] = frozenset()) -> list[Item]:
-    """`frames` as one flat list, equal where the values are; at any depth without recursion."""
+    """Flatten frames into a list of (type, value) items that can be compared with `==`.
+
+    This does not recurse, so any depth works.
+    """
     names = groups(merges)
     silent = "error without text" in merges
     dictionaries = "map as dictionary" in merges
@@ -79,7 +83,7 @@ def view(frames: Iterable[Frame], merges: frozenset[str] = frozenset()) -> list[
 
 
 def _dictionary(frame: Map, merges: frozenset[str]) -> Map:
-    """What a dictionary of Python keeps: the first of equal keys, with the last of their values."""
+    """Collapse equal keys as a Python dictionary does, keeping the first key and the last value."""
     kept: dict[object, tuple[Frame, Frame]] = {}
     for key, value in frame.pairs:
         hashed = _key(key, merges)
@@ -88,7 +92,7 @@ def _dictionary(frame: Map, merges: frozenset[str]) -> Map:
 
 
 def _key(frame: Frame, merges: frozenset[str]) -> object:
-    """Equal where the keys are; errors are objects of their own."""
+    """Return the Python dictionary key for a frame. Errors and aggregates equal no other key."""
     match frame:
         case Bulk(data) | Verbatim(_, data):
             return data
@@ -136,7 +140,7 @@ def _item(frame: Frame, names: dict[str, str], silent: bool) -> Item:
 
 
 def _plain(value: object) -> object:
-    """One form for values of merged kinds."""
+    """Convert a value to text, so that values of merged types can be compared."""
     if isinstance(value, tuple):
         value = value[1]
     if isinstance(value, bytes):

@@ -1,7 +1,6 @@
-"""Adapters of redis-py's parsers for asyncio, and of those that it puts around hiredis.
+"""Adapters for redis-py's asyncio parsers and for its wrappers around hiredis.
 
-Streams are in memory and fed by hand: a coroutine that waits for bytes goes on when they come, and
-no loop runs.
+No event loop runs. The adapter feeds an in-memory stream and resumes the parser's coroutine itself.
 """
 
 from __future__ import annotations
@@ -33,14 +32,15 @@ WRAPPED_MERGES: Final = HIREDIS_MERGES | REDIS3_MERGES
 
 @functools.cache
 def _loop() -> asyncio.AbstractEventLoop:
-    """Makes futures; never runs."""
+    """Return an event loop that only creates futures and is never run."""
     loop = asyncio.new_event_loop()
     atexit.register(loop.close)
     return loop
 
 
 class _Connection:
-    """What a parser for asyncio wants to know of its connection."""
+    """A stand-in for an asyncio connection of redis-py, with the attributes that its parsers
+    read."""
 
     def __init__(self, encoder: object) -> None:
         self._reader = asyncio.StreamReader(loop=_loop())
@@ -48,7 +48,7 @@ class _Connection:
 
 
 class _AsyncDecoder:
-    """A parser of redis-py for asyncio; replies stay bytes."""
+    """A `Decoder` that runs an asyncio parser of redis-py without decoding strings."""
 
     def __init__(
         self, parser_class: type[Any], errors: ModuleType, encoder: object, *, pushes: bool
@@ -59,7 +59,7 @@ class _AsyncDecoder:
         self._reading: Coroutine[Any, Any, Any] | None = None
 
     def feed(self, chunk: bytes) -> list[Frame]:
-        """See `Decoder`."""
+        """Consume `chunk` and return the frames that it completes."""
         frames: list[Frame] = []
         if not chunk:
             return frames
@@ -74,7 +74,7 @@ class _AsyncDecoder:
                     self._reading = None
                     frames.append(to_frame(done.value))
                 else:
-                    return frames  # it waits for more
+                    return frames  # the parser is waiting for more bytes
         except self._errors.RedisError as error:
             self._reading = None
             raise ProtocolError(str(error), tuple(frames)) from error
@@ -89,7 +89,7 @@ def _maker(parser: str, *, pushes: bool) -> Callable[[], _AsyncDecoder]:
 
 
 def redis_py_async() -> Implementation:
-    """redis-py's parsers for asyncio written in Python, RESP2 and RESP3."""
+    """Return the adapter for redis-py's pure-Python asyncio parsers, RESP2 and RESP3."""
     return Implementation(
         name="redis-py-async",
         decoder=_maker("_AsyncRESP2Parser", pushes=False),
@@ -100,7 +100,7 @@ def redis_py_async() -> Implementation:
 
 
 def redis_py_async_resp3() -> Implementation:
-    """redis-py's parser of RESP3 for asyncio."""
+    """Return the adapter for redis-py's pure-Python asyncio parser for RESP3."""
     return Implementation(
         name="redis-py-async-resp3",
         decoder=_maker("_AsyncRESP3Parser", pushes=True),
@@ -111,12 +111,12 @@ def redis_py_async_resp3() -> Implementation:
 
 
 def redis_py_hiredis() -> Implementation:
-    """What redis-py puts around hiredis, without and with asyncio."""
+    """Return the adapter for redis-py's blocking and asyncio wrappers around hiredis."""
     importlib.import_module("hiredis")
     parsers = importlib.import_module("redis._parsers")
     errors = importlib.import_module("redis.exceptions")
     encoder = parsers.Encoder("utf-8", "strict", False)
-    # Since 5.3 it knows pushes; before, they are lists.
+    # The wrapper handles pushes since redis-py 5.3. Earlier releases return them as lists.
     pushes = "push_request" in inspect.signature(parsers._HiredisParser.read_response).parameters
 
     def decoder() -> RedisDecoder:

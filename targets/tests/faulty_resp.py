@@ -1,4 +1,4 @@
-"""Parsers with one planted fault each, for the tests of the checks."""
+"""Parsers with one injected bug each, for testing the checks."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from fuzzfarm.targets.resp.reference import CONTRACT, Decoder, Limits, parse
 
 
 class Copying:
-    """Cuts every element off the front of its buffer, so each copies all that follows."""
+    """A parser that slices each element off its buffer, and so copies all remaining bytes."""
 
     def __init__(self) -> None:
         self.buffer = b""
@@ -46,7 +46,7 @@ class Copying:
 
 
 class Rescanning(Decoder):
-    """Looks for a line end from the start of what it has, at every chunk, byte by byte."""
+    """A parser that searches for a line end byte by byte from the start, at every chunk."""
 
     def feed(self, chunk: bytes) -> list[Frame]:
         self._buffer += chunk
@@ -59,7 +59,7 @@ class Rescanning(Decoder):
 
 
 class Restarting:
-    """Keeps the bytes of an unfinished frame and parses them again at every chunk."""
+    """A parser that parses an incomplete frame again from its start at every chunk."""
 
     def __init__(self) -> None:
         self.buffer = b""
@@ -77,7 +77,7 @@ class Restarting:
 
 
 class Reserving(Decoder):
-    """Reserves a slot for every element that a count line claims."""
+    """A parser that reserves a slot for every element that a header announces."""
 
     def _open_aggregate(self, kind: int, line: bytes) -> Frame | None:
         frame = super()._open_aggregate(kind, line)
@@ -87,7 +87,7 @@ class Reserving(Decoder):
 
 
 class Forgetting(Decoder):
-    """Loses what it has of an array when bytes run out, as redis-py did before 4.4.1."""
+    """A parser that loses an incomplete array at the end of a chunk, like redis-py before 4.4.1."""
 
     def feed(self, chunk: bytes) -> list[Frame]:
         frames = super().feed(chunk)
@@ -96,7 +96,7 @@ class Forgetting(Decoder):
 
 
 class Strict(Decoder):
-    """Takes only -1 for null."""
+    """A parser that accepts only -1 as the length of a null."""
 
     def _open_payload(self, kind: int, line: bytes) -> Frame | None:
         if line[:1] == b"-" and line != b"-1":
@@ -105,7 +105,7 @@ class Strict(Decoder):
 
 
 class Lenient(Decoder):
-    """Reads integers as Python does."""
+    """A parser that accepts every integer that Python's `int` accepts."""
 
     def _line(self, kind: int, line: bytes) -> Frame | None:
         if kind == 58:
@@ -117,14 +117,14 @@ class Lenient(Decoder):
 
 
 class Escaping(Decoder):
-    """Lets Python's own error out."""
+    """A parser that lets the ValueError from `int` escape."""
 
     def _line(self, kind: int, line: bytes) -> Frame | None:
         return Integer(int(line)) if kind == 58 else super()._line(kind, line)
 
 
 class Echoing(Decoder):
-    """Repeats a bad line as it came."""
+    """A parser that quotes an invalid line in its error without escaping it."""
 
     def _line(self, kind: int, line: bytes) -> Frame | None:
         try:
@@ -134,7 +134,7 @@ class Echoing(Decoder):
 
 
 class Stripping(Decoder):
-    """Strips blanks from bulks, as fakeredis did before 2.33."""
+    """A parser that strips whitespace from bulk strings, like fakeredis before 2.33."""
 
     def _take_payload(self, kind: int, length: int) -> Frame | None:
         frame = super()._take_payload(kind, length)
@@ -142,7 +142,7 @@ class Stripping(Decoder):
 
 
 class Unsigned(Decoder):
-    """Loses the sign of integers: no error, another value."""
+    """A parser that silently drops the sign of integers."""
 
     def _line(self, kind: int, line: bytes) -> Frame | None:
         frame = super()._line(kind, line)
@@ -150,7 +150,7 @@ class Unsigned(Decoder):
 
 
 class EmptyForNull(Decoder):
-    """Gives an empty bulk where there is none."""
+    """A parser that returns an empty bulk string instead of null."""
 
     def _open_payload(self, kind: int, line: bytes) -> Frame | None:
         frame = super()._open_payload(kind, line)
@@ -158,7 +158,7 @@ class EmptyForNull(Decoder):
 
 
 def limited(bulk: int = 0, array: int = 0, depth: int = 0) -> Decoder:
-    """A parser whose limits are off by so much."""
+    """Return a parser whose limits differ from the contract by the given amounts."""
     return Decoder(
         limits=Limits(CONTRACT.bulk + bulk, CONTRACT.array + array, CONTRACT.depth + depth)
     )

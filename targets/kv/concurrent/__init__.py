@@ -1,1 +1,1 @@
-"""The check `concurrent`: whatever several clients do at once, some order explains all replies."""
+"""The `concurrent` check: the replies to concurrent clients are linearizable."""

@@ -1,4 +1,4 @@
-"""The check `concurrent` itself."""
+"""The entry point of the `concurrent` check, which runs a plan and verifies its history."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
 
 TRIES: Final = 100
-"""Number of times that a plan is played when it is looked at alone: clients meet by chance."""
+"""The number of times that a replay runs a plan, because races occur only by chance."""
 TOO_MANY: Final = "too many commands overlapped to check their order: run on a less busy machine"
 
 _crowds: Final[weakref.WeakKeyDictionary[Private | Shared, Crowd]] = weakref.WeakKeyDictionary()
 
 
 def _crowd(server: Private | Shared, address: tuple[str, int]) -> Crowd:
-    """Connections to a server; new ones when it was started again."""
+    """Return the cached connections to a server, or new ones if its address has changed."""
     found = _crowds.get(server)
     if found is None or found.address != address:
         found = Crowd(address, heed if isinstance(server, Shared) else None)
@@ -37,7 +37,7 @@ def _crowd(server: Private | Shared, address: tuple[str, int]) -> Crowd:
 
 
 def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
-    """Function that plays a plan on keys that are not there; None: nobody can be beside another."""
+    """Return a function that runs a plan on empty keys, or None if the subject has no network."""
     if isinstance(subject, Own):
 
         def with_threads(plan: Plan) -> lin.History:
@@ -51,7 +51,7 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
         return None
 
     def with_connections(plan: Plan) -> lin.History:
-        server.clear()  # it may be another one from then on, at another port
+        server.clear()  # this may restart the server on another port
         if isinstance(server, Private):
             return _crowd(server, (HOST, server.port)).play(plan, server, b"")
         server.admit(data=_written(plan))
@@ -68,8 +68,10 @@ def _written(plan: Plan) -> bytes:
 
 
 def check(plan: Plan, subject: Pair | Own) -> None:
-    """Violation when no order of the commands explains all replies; a history with too many orders
-    to try has no verdict."""
+    """Raise Violation if no sequential order of the commands explains all replies.
+
+    A history with too many possible orders is counted as untested.
+    """
     if isinstance(subject, Own) or subject.networked is None:
         _check(plan, subject)
         return
@@ -80,7 +82,7 @@ def check(plan: Plan, subject: Pair | Own) -> None:
 def _check(plan: Plan, subject: Pair | Own) -> None:
     play = _players(subject)
     for _ in range(0 if play is None else TRIES if resource.every <= 1 else 1):
-        assert play is not None  # the range is empty then
+        assert play is not None  # otherwise the range is empty
         history = play(plan)
         try:
             stuck, told = explain(history)

@@ -1,4 +1,4 @@
-"""Clients that all wait for their replies at the same time, and write down what came when."""
+"""Runs concurrent TCP clients from one thread, and records the order of requests and replies."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Refusal, Replies, Reply, e
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PATIENCE_S: Final = 5.0
-"""Wall seconds without any reply, after which the outcome of what is open is unknown."""
+"""The wall-clock seconds without any reply after which pending commands have an unknown outcome."""
 UNANSWERED: Final = (
     "the server answered none of the concurrent commands, or did not know them: "
     "see whether it serves several clients at once"
@@ -25,15 +25,15 @@ UNANSWERED: Final = (
 
 
 class Client(Replies):
-    """One connection that never waits by itself."""
+    """One connection, which is read only after the selector reports data."""
 
     def __init__(self, server: Speakers) -> None:
         super().__init__()
         self.socket = server.connect(PATIENCE_S).detach()
-        weakref.finalize(self, self.socket.close)  # a crowd is kept as long as its process
+        weakref.finalize(self, self.socket.close)  # a `Crowd` lives until the process exits
 
     def more(self) -> None:
-        """Take what has come. Closed at the end."""
+        """Receive the available bytes. Raise Closed if the server has closed the connection."""
         data = self.socket.recv(1 << 16)
         if not data:
             raise Closed("")
@@ -41,8 +41,10 @@ class Client(Replies):
 
 
 class Crowd:
-    """Connections to one server, kept from plan to plan. `heed` is called with each reply, and may
-    give up the plan: Undecided."""
+    """A set of connections to one server, which is reused between plans.
+
+    `heed` is called with each reply, and may raise Undecided to abandon the plan.
+    """
 
     def __init__(
         self, address: tuple[str, int], heed: Callable[[Reply], None] | None = None
@@ -51,7 +53,10 @@ class Crowd:
         self._heed = heed
         self._clients: list[Client] = []
         self._has_results = False
-        """Whether any plan had a result. From then on, one of unknown commands is normal."""
+        """Whether any plan has had a result.
+
+        After that, a plan of only unknown commands is normal.
+        """
 
     def play(self, plan: Plan, server: Speakers, prefix: bytes) -> lin.History:
         """Play a plan and return its history. `prefix` goes before the names of keys.
@@ -82,7 +87,7 @@ class Crowd:
                         try:
                             self._heed(reply)
                         except Undecided:
-                            self.close()  # or the other replies would be taken for the next plan's
+                            self.close()  # otherwise the next plan would read the pending replies
                             raise
                     if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
                         history.fail(opened.pop(number))
@@ -99,7 +104,7 @@ class Crowd:
         return history
 
     def close(self) -> None:
-        """End all connections."""
+        """Close all connections."""
         for client in self._clients:
             client.socket.close()
         self._clients.clear()
@@ -123,7 +128,8 @@ class Crowd:
     def _lose(
         self, number: int, opened: dict[int, lin.Operation], history: lin.History, server: Speakers
     ) -> None:
-        """Note that nobody knows what became of a command; the client is replaced."""
+        """Record that a client's pending command has an unknown outcome, and reconnect the
+        client."""
         operation = opened.pop(number, None)
         if operation is not None:
             history.info(operation)

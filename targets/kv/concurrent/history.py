@@ -1,8 +1,8 @@
-"""Whether some order of what clients did explains what each of them saw.
+"""Checks whether a history of concurrent commands is linearizable.
 
-The search is that of `detangle`: on 4,000 random histories of up to six operations it gave the
-verdict of all permutations, and a hundred operations of each of four clients take it 10 ms. The
-commands are those of the machine's model, so both checks mean the same by a command.
+The search comes from `detangle`. On 4,000 random histories of up to six operations, it agreed with
+trying all permutations. It takes 10 ms for four clients with a hundred operations each. Commands
+are evaluated with the model of the `machine` check, so both checks share their semantics.
 """
 
 from __future__ import annotations
@@ -18,44 +18,47 @@ from fuzzfarm.targets.kv.machine.model import answer
 from fuzzfarm.targets.kv.talk import Refusal, Reply
 
 BUDGET: Final = 200_000
-"""Steps of the search after which a history counts as undecided: one to two seconds."""
+"""The number of search steps after which a history is undecided. They take one to two seconds."""
 State = tuple[str, Hashable]
-"""Type and value of a key."""
+"""The type and value of one key."""
 NOTHING: Final[State] = ("none", None)
 DONE: Final = "done"
 """Output of a command that has taken effect and reports no result."""
 
 
 class TooManyOrders(Exception):
-    """The search came to no end."""
+    """The search for a valid order exceeded its budget."""
 
 
 class Commands(lin.Model):
-    """Parts of a history, one for each key: no command here touches two."""
+    """The sequential model of a single key. No command in a plan uses more than one key."""
 
     name = "key-value store"
 
     def init(self) -> State:
-        """No key is there."""
+        """Return the initial state, in which the key does not exist."""
         return NOTHING
 
     def step(self, state: State, op: lin.Operation) -> tuple[bool, State]:
-        """Whether the reply fits the state, and the state after the command."""
+        """Return whether the recorded reply is valid in `state`, and the state after the
+        command."""
         expected, after = _step(state, op.arg)
         return op.status != lin.OK or op.output in (expected, DONE), after
 
     def partition(self, operations: Sequence[lin.Operation]) -> list[list[lin.Operation]]:
-        """The operations key by key."""
+        """Group the operations by key."""
         keys = dict.fromkeys(op.arg[1] for op in operations)
         return [[op for op in operations if op.arg[1] == key] for key in keys]
 
 
 def explain(history: lin.History) -> tuple[str, str]:
-    """The command whose reply no order explains, and an account of it; empty when one does.
-    TooManyOrders when the search takes too long."""
+    """Return the command whose reply no order explains, and an explanation.
+
+    Both are empty if the history is linearizable. Raise TooManyOrders if the search takes too long.
+    """
     try:
         result = lin.check(history.operations, Commands(), budget=BUDGET)
-    except RuntimeError as error:  # so it says that the budget is used up
+    except RuntimeError as error:  # detangle raises this when the budget is used up
         raise TooManyOrders(str(error)) from None
     wrong = result.counterexample
     if wrong is None:
@@ -64,7 +67,8 @@ def explain(history: lin.History) -> tuple[str, str]:
 
 
 def plain(reply: Reply) -> Any:
-    """A reply as it is compared: of an error its kind, of a list a tuple."""
+    """Normalize a reply for comparison: an error is reduced to its code, and lists become
+    tuples."""
     if isinstance(reply, Refusal):
         return ("error", reply.kind)
     return tuple(map(plain, reply)) if isinstance(reply, list) else reply

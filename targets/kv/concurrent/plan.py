@@ -1,4 +1,4 @@
-"""Plans of what several clients do at once, each its own commands, on one or two keys."""
+"""Generates plans: a list of commands for each concurrent client, on one or two keys."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ MOST_CLIENTS: Final = 6
 MOST_COMMANDS: Final = 8
 Command = tuple[bytes, ...]
 Plan = list[list[Command]]
-"""Client → its commands."""
+"""The list of commands for each client."""
 _VALUES: Final = st.sampled_from((b"1", b"2", b"3"))
 _STRINGS: Final = (
     (b"SET", None),
@@ -28,19 +28,19 @@ _SETS: Final = ((b"SADD", None), (b"SREM", None), (b"SISMEMBER", None), (b"SCARD
 _LISTS: Final = ((b"RPUSH", None), (b"LPOP",), (b"LLEN",), (b"RPOP",), (b"LPUSH", None))
 _HASHES: Final = ((b"HSET", b"f", None), (b"HGET", b"f"), (b"HDEL", b"f"), (b"HLEN",))
 FAMILIES: Final = (_STRINGS, _STRINGS, _SETS, _LISTS, _HASHES)
-"""Commands without their keys, by the type that they work on; None stands for a value."""
+"""Command templates without keys, grouped by data type. None is a placeholder for a value."""
 
 
 @st.composite
 def plans(draw: st.DrawFn) -> Plan:
-    """All clients use commands of one type: the fewer ways to miss each other, the better."""
+    """Generate a plan whose clients all use one data type, which makes conflicts more likely."""
     family = draw(st.sampled_from(FAMILIES))
     forms = st.sampled_from(family)
     keys = st.sampled_from(KEYS[: draw(st.integers(1, 2))])
 
     def command() -> Command:
         name, *rest = draw(forms)
-        assert name is not None  # it stands first
+        assert name is not None  # a template starts with the command name
         words = [draw(_VALUES) if word is None else word for word in rest]
         return (name, draw(keys), *words)
 
@@ -49,5 +49,5 @@ def plans(draw: st.DrawFn) -> Plan:
 
 
 def strategy() -> st.SearchStrategy[Plan]:
-    """Plans for the check."""
+    """Return the Hypothesis strategy of the `concurrent` check."""
     return plans()

@@ -1,4 +1,4 @@
-"""Clients of a store of yours, each in a thread of its own."""
+"""Runs a plan on a user's Python store, with one thread for each client."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit.world.threads import at_once
 
 
 def play(plan: Plan, store: Own) -> lin.History:
-    """Outcome of a plan. What a function of the store raises escapes."""
+    """Run a plan and return its history. Exceptions from the store's functions propagate."""
     history, lock = lin.History(), threading.Lock()
 
     def run(number: int) -> None:
@@ -32,6 +32,7 @@ def play(plan: Plan, store: Own) -> lin.History:
                     history.ok(operation, plain(reply))
 
     for number in range(len(plan)):
-        store.client(number + 1)  # to open one takes time, in which others would be done
+        # Connect first, or early clients would finish before late ones start.
+        store.client(number + 1)
     at_once(len(plan), run)
     return history

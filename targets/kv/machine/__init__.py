@@ -1,1 +1,1 @@
-"""The check `machine`: a store beside a model of what Redis documents, without a judge."""
+"""The `machine` check: a Hypothesis state machine compares a store with a model of Redis."""

@@ -1,4 +1,5 @@
-"""Hashes, lists, sets and sorted sets in the model, from what Redis documents of each command."""
+"""The model's commands on hashes, lists, sets and sorted sets, following the Redis
+documentation."""
 
 from __future__ import annotations
 
@@ -96,7 +97,7 @@ def _lset(keys: Keys, key: bytes, place: bytes, item: bytes) -> Reply:
 
 
 def _range(found: list[bytes], start: bytes, stop: bytes) -> list[bytes]:
-    """Items from one place to another, both included; negative ones count from the end."""
+    """Return the items from `start` to `stop` inclusive. Negative indexes count from the end."""
     size = len(found)
     first, last = (int(place) + (size if int(place) < 0 else 0) for place in (start, stop))
     return found[max(first, 0) : max(last + 1, 0)]

@@ -1,4 +1,5 @@
-"""Promises of the reference beyond commands: limits that hold, tenants apart, an end to all."""
+"""Extra state machine rules for the reference server: memory limits, tenant isolation and
+expiry."""
 
 from __future__ import annotations
 
@@ -22,7 +23,7 @@ SECRET: Final = "a secret"
 HOSTS: Final = (b"shop.example", b"shop.example.org", b"other.example", b"SHOP.example")
 LIMIT_BYTES: Final = 1500
 ROOM_BYTES: Final = 500
-"""Bytes that a command may take beside its own words: an error comes no earlier than that."""
+"""The memory that a command may need beyond its arguments. An OOM error with more free is a bug."""
 MANY: Final = 3 * VISITS
 _KINDS: Final = st.sampled_from(
     (
@@ -37,20 +38,20 @@ _KINDS: Final = st.sampled_from(
 
 
 class Guarded(Steps):
-    """The steps of every store, on a server whose settings are drawn and whose guards are tried."""
+    """The state machine for the reference server, with generated settings and a virtual clock."""
 
     def made(self) -> tuple[Store, Clock]:
-        """A server as it comes; `settle` may put another in its place."""
+        """Return a server with default settings and its clock. `settle` replaces that server."""
         self.settings = Settings()
         self.emptied = self.aged = False
-        """Step that is tried once in a test case: it takes away what others need, or long."""
+        """Whether `empty` and `age` have run. Each runs once, as it deletes all keys or is slow."""
         self.clock = VirtualClock()
         self.server = Embedded(self.settings, self.clock)
         return self.server, self.clock
 
     @initialize(settings=_KINDS)
     def settle(self, settings: Settings) -> None:
-        """A server with these settings, and a client of the first tenant."""
+        """Start a server with these settings, and log in as the first tenant if it has tenants."""
         self.settings = settings
         self.store = self.server = Embedded(settings, self.clock)
         self.worlds = {host: Keys() for host in HOSTS}
@@ -62,7 +63,7 @@ class Guarded(Steps):
     @precondition(lambda self: self.settings.tenants)
     @rule(host=st.sampled_from(HOSTS))
     def enter(self, host: bytes) -> None:
-        """The client proves to be of a tenant, and sees its keys alone."""
+        """Log in as a tenant, and check that the keys are those of that tenant."""
         self.server.ask(b"AUTH", host, password_of(SECRET, host))
         self.keys = self.worlds[host]
         for key in KEYS:
@@ -71,14 +72,14 @@ class Guarded(Steps):
     @precondition(lambda self: self.settings.tenants)
     @rule(host=st.sampled_from(HOSTS), other=st.sampled_from(HOSTS))
     def lie(self, host: bytes, other: bytes) -> None:
-        """A wrong password changes nothing; that of another tenant is one."""
+        """Check that a wrong password, or the password of another tenant, is rejected."""
         password = password_of(SECRET, other) if other != host else b"wrong"
         self.expect((b"AUTH", host, password), Refusal(b"WRONGPASS"))
 
     @precondition(lambda self: not self.settings.tenants and not self.emptied)
     @rule()
     def empty(self) -> None:
-        """Without keys, no memory is in use."""
+        """Delete all keys, and check that no memory remains in use."""
         self.emptied = True
         self.holds((b"DEL", *KEYS))
         self.keys.now_ms = self.clock()
@@ -89,7 +90,7 @@ class Guarded(Steps):
     @precondition(lambda self: not self.aged and self.settings == Settings())
     @rule(lasting=st.sampled_from((0, VISITS - 1, VISITS, MANY)), ending=st.integers(1, VISITS))
     def age(self, lasting: int, ending: int) -> None:
-        """Keys that have ended are removed in the end, though nobody touches them."""
+        """Check that the server eventually removes expired keys that no command accesses."""
         self.aged = True
         for number in range(lasting + ending):
             seconds = b"100000" if number < lasting else b"1"
@@ -103,7 +104,11 @@ class Guarded(Steps):
             raise Violation("machine: what has ended is never removed", f"{left} of {before} keys")
 
     def refuses(self, command: Sequence[bytes], reply: Reply) -> bool:
-        """Whether there was no room, and nothing else is in the way."""
+        """Return whether the reply is a justified OOM error.
+
+        Raise Violation if the server exceeds its memory limit, or reports OOM although the command
+        fits.
+        """
         used, limit = self.used_bytes(), self.settings.memory_bytes
         if used > limit:
             raise Violation(
@@ -116,14 +121,15 @@ class Guarded(Steps):
         return True
 
     def used_bytes(self) -> int:
-        """Memory of the tenant's keys, as the server says."""
+        """Return the memory use that the server reports for the current tenant."""
         said = self.server.ask(b"INFO")
         lines = said.split(b"\r\n") if isinstance(said, bytes) else []
         found = [line for line in lines if line.startswith(b"used_memory:")]
         return int(found[0].partition(b":")[2]) if found else 0
 
     def expect(self, command: Sequence[bytes], refusal: Refusal) -> None:
-        """Violation when a command is not refused like this."""
+        """Raise Violation unless the server rejects the command with the error code of
+        `refusal`."""
         reply = self.server.ask(*command)
         if not isinstance(reply, Refusal) or reply.kind != refusal.kind:
             name = command[0].decode()

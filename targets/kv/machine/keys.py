@@ -1,4 +1,4 @@
-"""The keys of the model, each in the table of its type, and when they end."""
+"""The state of the model: one table of keys per data type, and their expiry times."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ HIGHEST: Final = (1 << 63) - 1
 
 
 class WrongTypeError(Exception):
-    """The error of a command for a value of another type."""
+    """A command was used on a key that holds another data type."""
 
 
 class Keys:
-    """Everything that a store holds, at a moment."""
+    """The contents of the modelled store at the time `now_ms`."""
 
     def __init__(self) -> None:
         self.now_ms = 0
         self.ends: dict[bytes, int] = {}
-        """Key → the moment from which on it is gone."""
+        """The expiry time in milliseconds of each key that has one."""
         self.strings: dict[bytes, bytes] = {}
         self.hashes: dict[bytes, dict[bytes, bytes]] = {}
         self.lists: dict[bytes, list[bytes]] = {}
@@ -34,20 +34,20 @@ class Keys:
             **{"string": self.strings, "hash": self.hashes, "list": self.lists},
             **{"set": self.sets, "zset": self.scores},
         }
-        """Type as Redis names it → the table of its keys."""
+        """The table of keys for each Redis type name."""
 
     def forget_ended(self) -> None:
-        """Drop what has ended by now."""
+        """Remove all keys that have expired."""
         for key, end_ms in list(self.ends.items()):
             if end_ms <= self.now_ms:
                 self.drop(key)
 
     def kind(self, key: bytes) -> str:
-        """The type of a key as Redis names it; `none` when it is not there."""
+        """Return the Redis type name of a key, or `none` if it does not exist."""
         return next((name for name, table in self.tables.items() if key in table), "none")
 
     def drop(self, key: bytes) -> bool:
-        """Whether the key was there, and is gone now."""
+        """Remove a key, and return whether it existed."""
         there = self.kind(key) != "none"
         self.ends.pop(key, None)
         for table in self.tables.values():
@@ -55,13 +55,13 @@ class Keys:
         return there
 
     def find(self, table: Mapping[bytes, T], key: bytes) -> T | None:
-        """The value of a key in the table of its type; WrongTypeError when it has another."""
+        """Return a key's value in `table`, or None. Raise WrongTypeError if it has another type."""
         if key not in table and self.kind(key) != "none":
             raise WrongTypeError
         return table.get(key)
 
     def put(self, table: dict[bytes, T], key: bytes, value: T) -> None:
-        """Give a key a value that it had not; a collection without members is none."""
+        """Store a value under a key. An empty collection removes the key instead."""
         if value or isinstance(value, bytes):
             table[key] = value
         else:

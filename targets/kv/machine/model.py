@@ -1,6 +1,7 @@
-"""Model of a key-value store: its right answers, whatever was done to it before.
+"""A model of a key-value store, which computes the correct reply to each command.
 
-Written from what Redis documents, apart from the reference server: the two hold each other.
+It follows the Redis documentation and is independent of the reference server, so each tests the
+other.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ COMMANDS: Final = {**STRINGS, **COLLECTIONS}
 
 
 def answer(keys: Keys, words: Sequence[bytes]) -> Reply:
-    """The reply to a command; the keys are then as it left them."""
+    """Apply a command to `keys` and return the correct reply."""
     keys.forget_ended()
     try:
         return COMMANDS[words[0]](keys, *words[1:])

@@ -1,4 +1,4 @@
-"""Steps that a store can be taken through, and the machine that takes the model along."""
+"""The state machine that sends commands to a store and compares each reply with the model."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit.world.clock import Clock
 
 KEYS: Final = FEW
 BIG: Final = b"<70000 bytes>"
-"""Stands for a value of more than 64 KiB, where buffers end."""
+"""A placeholder for a value of more than 64 KiB, a common buffer size."""
 SHORT_MS: Final = 20
 _VALUES: Final = st.sampled_from((b"1", b"2", b"a", b"b", b"", b"\0\xff", b"-5", LONG * 3, BIG))
 _NUMBERS: Final = st.sampled_from((b"1", b"-1", b"2", b"9223372036854775807", b"-100"))
@@ -50,7 +50,7 @@ _FORMS: Final[Mapping[bytes, str]] = {
     b"LSET": "key place value",
     b"ZADD": "key score name score name",
 }
-"""Command → what its arguments are; SET has options, and PEXPIRE a rule of its own."""
+"""The argument types of each command. SET and PEXPIRE are generated separately."""
 _FILLERS: Final = (b"HSET", b"HMSET", b"RPUSH", b"SADD", b"ZADD", b"MSET", b"EXPIRE")
 _SET_OPTIONS: Final = st.sampled_from(
     (
@@ -59,7 +59,7 @@ _SET_OPTIONS: Final = st.sampled_from(
     )
 )
 SLACK_MS: Final = 2000
-"""Difference between the clocks of a store and of the machine that is no fault."""
+"""The tolerated difference between the clocks of the store and the model."""
 _TERMS: Final = {
     b"HGETALL": Terms(pairs=True),
     b"SMEMBERS": Terms(unordered=True),
@@ -72,25 +72,24 @@ _WRITES: Final = st.sampled_from(
         *((b"RENAME", b"c"), (b"PERSIST",), (b"HDEL", b"f"), (b"LPOP",), (b"SREM", b"2")),
     )
 )
-"""Commands that write to a key, without it: after the name comes the key."""
+"""Write commands without their key, which is inserted after the command name."""
 LENGTHS: Final = {
     **{"string": b"STRLEN", "hash": b"HLEN", "list": b"LLEN", "set": b"SCARD", "zset": b"ZCARD"}
 }
 
 
 class Store(Protocol):
-    """Store that a machine drives: a server, or whatever answers like one."""
+    """The interface through which the state machine uses a server or another store."""
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply to one command."""
+        """Send one command and return its reply."""
 
     def clear(self) -> None:
-        """Forget all keys."""
+        """Remove all keys that the check uses."""
 
 
 def words(known: Container[bytes] = COMMANDS) -> st.SearchStrategy[tuple[bytes, ...]]:
-    """Commands with their arguments, of those that are `known`; such as put something there come
-    more often."""
+    """Return a strategy for the `known` commands with arguments, favouring those that add data."""
     plain = [
         st.tuples(st.just(name), *(_ARGUMENTS[kind] for kind in form.split()))
         for name, form in _FORMS.items()
@@ -104,19 +103,19 @@ def words(known: Container[bytes] = COMMANDS) -> st.SearchStrategy[tuple[bytes, 
 
 
 def prefixed(command: Sequence[bytes], prefix: bytes) -> list[bytes]:
-    """A command of the machine whose keys have names with a prefix."""
-    kinds = _FORMS.get(command[0], "key").split()  # of SET and PEXPIRE only the first word is one
+    """Return the command with `prefix` added to each of its keys."""
+    kinds = _FORMS.get(command[0], "key").split()  # SET and PEXPIRE have one key, which comes first
     keys = {place for place, kind in enumerate(kinds, 1) if kind == "key"}
     return [prefix + word if place in keys else word for place, word in enumerate(command)]
 
 
 class Steps(RuleBasedStateMachine):
-    """Commands on few keys, and time that passes between them."""
+    """A state machine that runs commands on a few keys and lets time pass between them."""
 
     commands: ClassVar[st.SearchStrategy[tuple[bytes, ...]]]
     make: ClassVar[Callable[[], tuple[Store, Clock]]]
     lacks: ClassVar[set[bytes]]
-    """Commands, and SET with one of its options, that the store said it does not know."""
+    """The commands, and SET options, that the store has rejected as unknown."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -124,24 +123,25 @@ class Steps(RuleBasedStateMachine):
         self.begin()
         self.keys = Keys()
         self.slowest_ms = 0
-        """How long the slowest command took: its time of effect is known no better."""
+        """The duration of the slowest command, which limits how precisely expiry times are
+        known."""
 
     def made(self) -> tuple[Store, Clock]:
-        """A store, and its clock."""
+        """Return the store under test and its clock."""
         return type(self).make()
 
     def begin(self) -> None:
-        """Forget what the last test case has left."""
+        """Remove the keys of the previous test case."""
         self.store.clear()
 
     @rule(data=st.data(), count=st.integers(1, 6))
     def talk(self, data: st.DataObject, count: int) -> None:
-        """Some commands, one after the other."""
+        """Run `count` generated commands."""
         for _ in range(count):
             self.do(data.draw(self.commands))
 
     def do(self, command: tuple[bytes, ...]) -> None:
-        """One command; then the type, the end and the length of its keys are looked at."""
+        """Run one command, and then check the type, time to live and length of its keys."""
         if self.holds(command):
             for key in {word: None for word in command[1:3] if word in KEYS}:
                 length = LENGTHS.get(self.keys.kind(key), b"EXISTS")
@@ -151,8 +151,7 @@ class Steps(RuleBasedStateMachine):
     @precondition(lambda self: any(self.keys.kind(key) != "none" for key in KEYS))
     @rule(data=st.data(), ms=st.just(100_000) | st.integers(2, SHORT_MS), write=_WRITES)
     def end(self, data: st.DataObject, ms: int, write: tuple[bytes, ...]) -> None:
-        """A key gets an end and is written to: long before it, or when it came and nobody has
-        looked."""
+        """Set an expiry on a key, and write to it either long before or just after it expires."""
         there = [key for key in KEYS if self.keys.kind(key) != "none"]
         key = data.draw(st.sampled_from(there))
         self.holds((b"PEXPIRE", key, b"%d" % ms))
@@ -169,11 +168,15 @@ class Steps(RuleBasedStateMachine):
     @precondition(lambda self: self.clock.exact)
     @rule(seconds=st.sampled_from((1, 99, 100, 1000, 10_000)))
     def wait(self, seconds: int) -> None:
-        """Much time passes."""
+        """Advance the virtual clock by `seconds`."""
         self.clock.wait(seconds * 1000)
 
     def holds(self, command: Sequence[bytes], behind: bytes = b"") -> bool:
-        """Whether the store knows the command. Violation when it does not answer as the model."""
+        """Send a command, and raise Violation if the reply differs from the model's.
+
+        Return False if the store does not know the command or is allowed to reject it. `behind`
+        names the earlier command whose effect is being checked.
+        """
         form = b" ".join((command[0], *command[3:4])) if command[0] == b"SET" else command[0]
         if form in self.lacks:
             return False
@@ -200,11 +203,11 @@ class Steps(RuleBasedStateMachine):
         return True
 
     def asked(self, words: Sequence[bytes]) -> Reply:
-        """The store's reply to a command."""
+        """Send a command to the store and return its reply."""
         return self.store.ask(*words)
 
     def refuses(self, _command: Sequence[bytes], _reply: Reply) -> bool:
-        """Whether the store may say no, and did: then nothing has changed."""
+        """Return whether the reply is a permitted rejection, which leaves the model unchanged."""
         return False
 
 

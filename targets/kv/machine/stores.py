@@ -1,4 +1,4 @@
-"""The check `machine` for a subject of the target, or for a store of yours."""
+"""The variants of the `machine` check for private servers, users' servers and Python stores."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.world.clock import Clock, RealClock
 
 LARGE_BYTES: Final = 1 << 16
-"""Size of a command before which a user's server is asked for its free memory again."""
+"""The command size from which a user's server is asked again for its free memory."""
 SHOWN_BYTES: Final = 40
 COPIES: Final = 4
-"""Bytes of memory for each byte that was sent: strings grow by doubling, and replies copy them."""
+"""The estimated memory per byte sent. Strings grow by doubling, and replies copy them."""
 
 
 class Tidy(Steps):
-    """The machine on a store that holds other data. Each test case removes its keys."""
+    """The state machine for a store that holds other data. Each test case removes its keys."""
 
     store: Own | Shared
 
@@ -45,12 +45,15 @@ class Tidy(Steps):
 
 
 class Served(Steps):
-    """The machine on a server of its own, which may die."""
+    """The state machine for a server that may crash or hang."""
 
     store: Server
 
     def begin(self) -> None:
-        """Forget what the last test case has left; a server that cannot do so shows nothing."""
+        """Remove the keys of the previous test case.
+
+        Reject this test case if that is impossible.
+        """
         emptied = False
         with watched(self.store):
             super().begin()
@@ -59,8 +62,10 @@ class Served(Steps):
             reject()
 
     def asked(self, words: Sequence[bytes]) -> Reply:
-        """The reply to a command. Violation when the server is gone by itself; if somebody else
-        ended it, the test case shows nothing."""
+        """Send a command and return its reply. Raise Violation if the server crashes or hangs.
+
+        Reject the test case if the server was only slow, or was stopped from outside.
+        """
         replies: list[Reply] = []
         with watched(self.store):
             replies.append(super().asked(words))
@@ -68,7 +73,7 @@ class Served(Steps):
 
 
 class Attached(Tidy, Served):
-    """The machine on a server of the user's."""
+    """The state machine for a user's running server."""
 
     store: Shared
     _sent_bytes = 0
@@ -92,7 +97,7 @@ class Attached(Tidy, Served):
 
 
 def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
-    """The state machine for a subject; the reference has a clock that can be moved."""
+    """Return the state machine class for a subject. The reference server gets a virtual clock."""
     store = subject.subject if isinstance(subject, Pair) else subject
     if isinstance(store, Embedded):
         return type("ReferenceMachine", (Guarded,), {"lacks": set(), "commands": words(COMMANDS)})

@@ -1,4 +1,4 @@
-"""Strings, counters and ends in the model, from what Redis documents of each command."""
+"""The model's commands on strings, counters and expiry, following the Redis documentation."""
 
 from __future__ import annotations
 

@@ -1,1 +1,2 @@
-"""The farm's own key-value server: strings and hashes with expiry, tenants, limits, compression."""
+"""The reference key-value server: strings and hashes with expiry, tenants, limits and
+compression."""

@@ -1,4 +1,4 @@
-"""The configuration file of the reference server: its JSON Schema, and what it means."""
+"""The JSON Schema and the reader for the reference server's configuration file."""
 
 from __future__ import annotations
 
@@ -37,16 +37,19 @@ SCHEMA: Final[Mapping[str, Any]] = {
     "if": {"properties": {"tenants": {"const": True}}, "required": ["tenants"]},
     "then": {"properties": {"password": {"minLength": 1}}, "required": ["password"]},
 }
-"""Schema of a configuration. Tenants need a secret: without one, all would share a store."""
+"""The schema of the configuration.
+
+Tenants require a password, or they would all share one store.
+"""
 _UNITS: Final = {None: 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30}
 
 
 class ConfigurationError(ValueError):
-    """The error of a configuration that cannot be used; its text names the setting."""
+    """The configuration is invalid. The message names the setting."""
 
 
 def read(text: str) -> tuple[Settings, int]:
-    """The settings, and the port. ConfigurationError for everything that the schema refuses."""
+    """Parse a configuration into settings and a port. Raise ConfigurationError if it is invalid."""
     try:
         told = json.loads(text)
     except (ValueError, RecursionError) as error:
@@ -71,7 +74,7 @@ def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
         fits = isinstance(value, str) and value in wanted["enum"]
         told = f"one of {', '.join(wanted['enum'])}"
     elif wanted["type"] == "integer":
-        # JSON Schema takes 5.0 for a whole number, too.
+        # JSON Schema also accepts 5.0 as an integer.
         whole = isinstance(value, int | float) and not isinstance(value, bool) and value % 1 == 0
         fits = whole and wanted["minimum"] <= value <= wanted["maximum"]
         told = f"a whole number from {wanted['minimum']} to {wanted['maximum']}"
@@ -87,5 +90,5 @@ def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
 
 def _size(text: str) -> int:
     found = re.search(SIZE, text)
-    assert found is not None  # `_must_fit` looked
+    assert found is not None  # `_must_fit` has checked the pattern
     return int(found[1]) * _UNITS[found[2]]

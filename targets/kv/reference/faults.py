@@ -1,4 +1,4 @@
-"""Bugs that can be planted in the reference server, by name."""
+"""The bugs that can be injected into the reference server."""
 
 from __future__ import annotations
 
@@ -39,4 +39,4 @@ FAULTS: Final = {
     "cut-line-hangs": Fault("a line end that comes in two pieces is waited for in a loop", _WIRE),
     "cut-command-echoes": Fault("a command that comes in two pieces is answered twice", _WIRE),
 }
-"""Names of planted faults; each is asked for where the reference does the thing."""
+"""The injectable bugs by name. The server tests each with `faults.on` in the affected code."""

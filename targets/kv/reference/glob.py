@@ -1,5 +1,7 @@
-"""Patterns of KEYS, `*`, `?`, `[a-c]`, `[^a]` and a backslash, in time that is their length by
-that of the text at most."""
+"""Matches the glob patterns of KEYS: `*`, `?`, `[a-c]`, `[^a]` and backslash escapes.
+
+The time is at most proportional to the pattern's length times the text's length.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,7 @@ STAR = ord("*")
 
 
 def matches(pattern: bytes, text: bytes) -> bool:
-    """Whether the whole text is what the pattern says."""
+    """Return whether the pattern matches the whole text."""
     at = place = 0
     star, behind = -1, 0
     while place < len(text):
@@ -18,7 +20,7 @@ def matches(pattern: bytes, text: bytes) -> bool:
         end = _one(pattern, at, text[place])
         if end:
             at, place = end, place + 1
-        elif star >= 0:  # the last star takes one byte more; those before it need not
+        elif star >= 0:  # backtrack: only the last star needs to consume one more byte
             behind += 1
             at, place = star + 1, behind
         else:
@@ -27,7 +29,7 @@ def matches(pattern: bytes, text: bytes) -> bool:
 
 
 def _one(pattern: bytes, at: int, byte: int) -> int:
-    """Index at which the pattern goes on behind this byte; 0 when it does not fit."""
+    """Match one byte at pattern index `at`. Return the next index, or 0 if it does not match."""
     if at >= len(pattern):
         return 0
     sign = pattern[at : at + 1]
@@ -41,7 +43,7 @@ def _one(pattern: bytes, at: int, byte: int) -> int:
 
 
 def _of_class(pattern: bytes, at: int, byte: int) -> int:
-    """Behind a bracket; one that is not closed ends with the pattern."""
+    """Match one byte against a character class, like `_one`. An unclosed class runs to the end."""
     wanted = pattern[at : at + 1] != b"^"
     at += not wanted
     found = False

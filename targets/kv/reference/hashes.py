@@ -1,4 +1,4 @@
-"""Commands on hashes, as Redis documents them."""
+"""The reference server's hash commands, following the Redis documentation."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit import faults
 
 
 def fields_of(store: Store, key: bytes) -> Hash | None:
-    """The fields of a key; RefusedError when it holds something else."""
+    """Return the hash at a key, or None. Raise RefusedError if the key holds another type."""
     value = store.value(key)
     if isinstance(value, bytes):
         if faults.on("two-types-in-one"):
@@ -22,7 +22,7 @@ def fields_of(store: Store, key: bytes) -> Hash | None:
 
 
 def _put(store: Store, key: bytes, pairs: Sequence[tuple[bytes, bytes]]) -> int:
-    """Number of fields that are new. OutOfMemoryError: nothing was changed."""
+    """Set fields and return how many are new. On OutOfMemoryError, the hash is unchanged."""
     fields, entry = fields_of(store, key), store.find(key)
     added = dict(pairs)
     if fields is None or entry is None:
@@ -37,7 +37,7 @@ def _put(store: Store, key: bytes, pairs: Sequence[tuple[bytes, bytes]]) -> int:
 
 
 def hset(store: Store, key: bytes, *pairs: bytes) -> Reply:
-    """Number of new fields."""
+    """Set fields of a hash and return how many are new."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'hset' command")
     added = _put(store, key, list(zip(pairs[::2], pairs[1::2], strict=True)))
@@ -45,7 +45,7 @@ def hset(store: Store, key: bytes, *pairs: bytes) -> Reply:
 
 
 def hmset(store: Store, key: bytes, *pairs: bytes) -> Reply:
-    """HSET as it was before it took several fields."""
+    """Set fields of a hash like HSET, but reply with OK."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'hmset' command")
     hset(store, key, *pairs)
@@ -53,25 +53,25 @@ def hmset(store: Store, key: bytes, *pairs: bytes) -> Reply:
 
 
 def hsetnx(store: Store, key: bytes, field: bytes, value: bytes) -> Reply:
-    """1 when the field was not there."""
+    """Set a field if it does not exist. Return 1 if it was set, and 0 otherwise."""
     if field in (fields_of(store, key) or {}):
         return 0
     return _put(store, key, [(field, value)])
 
 
 def hget(store: Store, key: bytes, field: bytes) -> Reply:
-    """The value of a field, or nothing."""
+    """Return the value of a field, or None if it does not exist."""
     return (fields_of(store, key) or {}).get(field)
 
 
 def hmget(store: Store, key: bytes, *names: bytes) -> Reply:
-    """Values in the order of the fields."""
+    """Return the values of the given fields in order, with None for missing fields."""
     fields = fields_of(store, key) or {}
     return [fields.get(name) for name in names]
 
 
 def hdel(store: Store, key: bytes, *names: bytes) -> Reply:
-    """Number of fields removed; a hash without fields is gone."""
+    """Remove fields and return how many existed. Removing the last field removes the key."""
     fields, entry = fields_of(store, key), store.find(key)
     if fields is None or entry is None:
         return 0
@@ -87,30 +87,30 @@ def hdel(store: Store, key: bytes, *names: bytes) -> Reply:
 
 
 def hgetall(store: Store, key: bytes) -> Reply:
-    """Fields and values, one after the other."""
+    """Return a flat list of all fields and their values."""
     return [part for pair in (fields_of(store, key) or {}).items() for part in pair]
 
 
 def hkeys(store: Store, key: bytes) -> Reply:
-    """The fields."""
+    """Return the field names of a hash."""
     return list(fields_of(store, key) or {})
 
 
 def hvals(store: Store, key: bytes) -> Reply:
-    """The values."""
+    """Return the values of a hash."""
     return list((fields_of(store, key) or {}).values())
 
 
 def hlen(store: Store, key: bytes) -> Reply:
-    """Number of fields."""
+    """Return the number of fields in a hash."""
     return len(fields_of(store, key) or {})
 
 
 def hexists(store: Store, key: bytes, field: bytes) -> Reply:
-    """1 when the field is there."""
+    """Return 1 if the field exists, and 0 otherwise."""
     return int(field in (fields_of(store, key) or {}))
 
 
 def hstrlen(store: Store, key: bytes, field: bytes) -> Reply:
-    """Bytes of the value of a field."""
+    """Return the length of a field's value in bytes."""
     return len((fields_of(store, key) or {}).get(field, b""))

@@ -1,4 +1,4 @@
-"""Commands on keys of any type, as Redis documents them."""
+"""The reference server's commands on keys of any type, following the Redis documentation."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ NO_KEY: Final = "ERR no such key"
 
 
 def delete(store: Store, *keys: bytes) -> Reply:
-    """Number of keys removed."""
+    """Remove keys and return how many existed."""
     return sum([store.find(key) is not None and store.remove(key) for key in keys])
 
 
 def exists(store: Store, *keys: bytes) -> Reply:
-    """Number of keys that are there, each as often as it is named."""
+    """Return how many of the keys exist. A key that is named twice counts twice."""
     names = dict.fromkeys(keys) if faults.on("exists-counts-once") else keys
     return sum(store.find(key) is not None for key in names)
 
 
 def type_(store: Store, key: bytes) -> Reply:
-    """`string`, `hash` or `none`."""
+    """Return the type of a key: `string`, `hash` or `none`."""
     entry = store.find(key)
     if entry is None:
         return Line(b"none")
@@ -35,7 +35,10 @@ def type_(store: Store, key: bytes) -> Reply:
 
 
 def _expire(store: Store, key: bytes, end_ms: int, options: Sequence[bytes]) -> Reply:
-    """1 when the end was set; what has ended by then is removed."""
+    """Set a key's expiry if the options allow it, and return 1 if so.
+
+    A past time removes the key.
+    """
     asked = {option.upper() for option in options}
     if asked - {b"NX", b"XX", b"GT", b"LT"}:
         unknown = next(iter(asked - {b"NX", b"XX", b"GT", b"LT"})).decode("utf-8", "replace")
@@ -62,31 +65,31 @@ def _expire(store: Store, key: bytes, end_ms: int, options: Sequence[bytes]) -> 
 
 
 def expire(store: Store, key: bytes, seconds: bytes, *options: bytes) -> Reply:
-    """An end, in seconds from now."""
+    """Make a key expire after a number of seconds."""
     end_ms = words.end_ms(seconds, 1000, store.clock(), "expire", relative=True)
     return _expire(store, key, end_ms, options)
 
 
 def pexpire(store: Store, key: bytes, ms: bytes, *options: bytes) -> Reply:
-    """An end, in milliseconds from now."""
+    """Make a key expire after a number of milliseconds."""
     end_ms = words.end_ms(ms, 1, store.clock(), "pexpire", relative=True)
     return _expire(store, key, end_ms, options)
 
 
 def expireat(store: Store, key: bytes, moment: bytes, *options: bytes) -> Reply:
-    """An end, as Unix time in seconds."""
+    """Make a key expire at a Unix time in seconds."""
     end_ms = words.end_ms(moment, 1000, store.clock(), "expireat", relative=False)
     return _expire(store, key, end_ms, options)
 
 
 def pexpireat(store: Store, key: bytes, moment: bytes, *options: bytes) -> Reply:
-    """An end, as Unix time in milliseconds."""
+    """Make a key expire at a Unix time in milliseconds."""
     end_ms = words.end_ms(moment, 1, store.clock(), "pexpireat", relative=False)
     return _expire(store, key, end_ms, options)
 
 
 def persist(store: Store, key: bytes) -> Reply:
-    """1 when an end was taken away."""
+    """Remove a key's expiry. Return 1 if it had one, and 0 otherwise."""
     entry = store.find(key)
     if entry is None or entry.end_ms is None:
         return 0
@@ -95,7 +98,8 @@ def persist(store: Store, key: bytes) -> Reply:
 
 
 def pttl(store: Store, key: bytes) -> Reply:
-    """Milliseconds to live; -1: for ever, -2: not there."""
+    """Return the time to live in milliseconds, -1 if the key has no expiry, or -2 if it is
+    missing."""
     entry = store.find(key)
     if entry is None:
         return -2
@@ -103,14 +107,14 @@ def pttl(store: Store, key: bytes) -> Reply:
 
 
 def ttl(store: Store, key: bytes) -> Reply:
-    """Seconds to live, rounded; -1: for ever, -2: not there."""
+    """Return the time to live in rounded seconds, or -1 or -2 like `pttl`."""
     left = pttl(store, key)
     assert isinstance(left, int)
     return left if left < 0 else (left + 500) // 1000
 
 
 def pexpiretime(store: Store, key: bytes) -> Reply:
-    """The end as Unix time in milliseconds; -1: none, -2: not there."""
+    """Return the expiry as a Unix time in milliseconds, or -1 or -2 like `pttl`."""
     entry = store.find(key)
     if entry is None:
         return -2
@@ -118,14 +122,14 @@ def pexpiretime(store: Store, key: bytes) -> Reply:
 
 
 def expiretime(store: Store, key: bytes) -> Reply:
-    """The end as Unix time in seconds; -1: none, -2: not there."""
+    """Return the expiry as a Unix time in rounded seconds, or -1 or -2 like `pttl`."""
     end_ms = pexpiretime(store, key)
     assert isinstance(end_ms, int)
     return end_ms if end_ms < 0 else (end_ms + 500) // 1000
 
 
 def rename(store: Store, key: bytes, name: bytes) -> Reply:
-    """The key has another name; what had it before is gone."""
+    """Rename a key, replacing any key that has the new name."""
     entry = store.find(key)
     if entry is None:
         raise RefusedError(NO_KEY)
@@ -137,7 +141,7 @@ def rename(store: Store, key: bytes, name: bytes) -> Reply:
 
 
 def renamenx(store: Store, key: bytes, name: bytes) -> Reply:
-    """1 when nothing had the new name."""
+    """Rename a key unless the new name exists. Return 1 if it was renamed, and 0 otherwise."""
     if store.find(key) is None:
         raise RefusedError(NO_KEY)
     if store.find(name) is not None:
@@ -147,16 +151,16 @@ def renamenx(store: Store, key: bytes, name: bytes) -> Reply:
 
 
 def keys(store: Store, pattern: bytes) -> Reply:
-    """The names of keys that the pattern fits."""
+    """Return the names of the keys that match a glob pattern."""
     return [key for key in store.names() if matches(pattern, key)]
 
 
 def dbsize(store: Store) -> Reply:
-    """Number of keys, with those that have ended and were not removed yet."""
+    """Return the number of keys, including expired keys that have not been removed yet."""
     return len(store)
 
 
 def flush(store: Store, *_how: bytes) -> Reply:
-    """Nothing is there any more."""
+    """Remove all keys."""
     store.clear()
     return OK

@@ -1,4 +1,4 @@
-"""Values made smaller in memory. What is packed carries no mark: its entry says so."""
+"""Compresses stored values. The entry, not the value, records whether a value is compressed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Change = Callable[[bytes], bytes]
 
 
 class Packing:
-    """One way to compress, for values from some size on."""
+    """One compression algorithm, which is applied to values of at least `from_bytes` bytes."""
 
     def __init__(self, compression: Compression, from_bytes: int) -> None:
         self._pack, self._unpack = _functions(compression)
@@ -22,14 +22,14 @@ class Packing:
         self._cuts = faults.on("packed-is-cut")
 
     def pack(self, value: bytes) -> tuple[bytes, bool]:
-        """Bytes to store, and whether they are packed: only where that is smaller."""
+        """Return the bytes to store and whether they are compressed, which must save space."""
         if len(value) < self._from_bytes:
             return value, False
         packed = self._pack(value[:65536] if self._cuts else value)
         return (packed, True) if len(packed) < len(value) else (value, False)
 
     def unpack(self, stored: bytes) -> bytes:
-        """The value that was packed."""
+        """Decompress a stored value."""
         return self._unpack(stored)
 
 

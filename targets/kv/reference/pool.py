@@ -1,4 +1,4 @@
-"""Names of which any can be taken by chance, or all in turn, at a cost that does not grow."""
+"""A set of key names with constant-time updates, random sampling and round-robin iteration."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import random
 
 
 class Pool:
-    """A set of names with places."""
+    """A set of names, stored as a list with an index of their positions."""
 
     def __init__(self) -> None:
         self._names: list[bytes] = []
@@ -17,13 +17,13 @@ class Pool:
         return len(self._names)
 
     def add(self, name: bytes) -> None:
-        """Put a name in, once."""
+        """Add a name unless it is already present."""
         if name not in self._places:
             self._places[name] = len(self._names)
             self._names.append(name)
 
     def discard(self, name: bytes) -> None:
-        """Take a name out, if it is there; the last one gets its place."""
+        """Remove a name if it is present, and move the last name into its position."""
         place = self._places.pop(name, None)
         if place is None:
             return
@@ -33,17 +33,16 @@ class Pool:
             self._places[last] = place
 
     def clear(self) -> None:
-        """Take all out."""
+        """Remove all names."""
         self._names.clear()
         self._places.clear()
 
     def sample(self, rng: random.Random, count: int) -> list[bytes]:
-        """At most `count` names by chance; one may come twice."""
+        """Return `count` random names with replacement, or none if the pool is empty."""
         return rng.choices(self._names, k=count) if self._names else []
 
     def turn(self, count: int, *, on: bool = True) -> list[bytes]:
-        """The next `count` names; all have had their turn before one comes again. `on=False`: the
-        next call begins at the same place."""
+        """Return up to `count` names in round-robin order. With `on=False`, do not advance."""
         size = len(self._names)
         start = self._next % size if size else 0
         found = [self._names[(start + step) % size] for step in range(min(count, size))]

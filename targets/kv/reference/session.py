@@ -1,4 +1,4 @@
-"""One connection: commands in, replies out, the store of its tenant behind it."""
+"""One connection to the reference server, which runs commands on the store of its tenant."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit import faults
 Function = Callable[..., Reply]
 ANY: Final = 1 << 30
 MAX_INPUT: Final = 1 << 20
-"""Bytes that a connection may hold without a whole frame."""
+"""The number of bytes that a connection may buffer without completing a frame."""
 
 COMMANDS: Final[Mapping[bytes, tuple[Function, int, int]]] = {
     b"GET": (strings.get, 1, 1),
@@ -71,11 +71,11 @@ COMMANDS: Final[Mapping[bytes, tuple[Function, int, int]]] = {
     b"HEXISTS": (hashes.hexists, 2, 2),
     b"HSTRLEN": (hashes.hstrlen, 2, 2),
 }
-"""Name → function, and the least and the greatest number of words behind it."""
+"""For each command name, its function and its minimum and maximum number of arguments."""
 
 
 class Tenants:
-    """The stores of one server: a single one, or one for each host."""
+    """The stores of one server: a single store, or one for each tenant's host name."""
 
     def __init__(self, settings: Settings, clock: Clock) -> None:
         self.settings = settings
@@ -83,7 +83,7 @@ class Tenants:
         self._stores: dict[bytes, Store] = {}
 
     def store(self, host: bytes = b"") -> Store:
-        """The store of a host, made when first needed."""
+        """Return the store of a host, and create it if necessary."""
         if faults.on("tenants-by-prefix"):
             host = host[:8]
         found = self._stores.get(host)
@@ -92,17 +92,17 @@ class Tenants:
         return found
 
     def reap(self) -> int:
-        """Number of keys removed in one pass over all stores."""
+        """Run one expiry pass on every store, and return the number of keys removed."""
         return sum(store.reap() for store in self._stores.values())
 
 
 def password_of(secret: str, host: bytes) -> bytes:
-    """Password of a tenant's clients: 64 hexadecimal digits made of secret and host."""
+    """Return a tenant's password: the hexadecimal HMAC-SHA256 of its host name under the secret."""
     return hmac.new(secret.encode(), host, hashlib.sha256).hexdigest().encode()
 
 
 class Session:
-    """State of one connection."""
+    """The state of one connection."""
 
     def __init__(self, tenants: Tenants) -> None:
         self._tenants = tenants
@@ -112,7 +112,7 @@ class Session:
         self.closed = False
 
     def receive(self, chunk: bytes) -> bytes:
-        """The replies to the commands that these bytes complete."""
+        """Consume bytes from the client, and return the replies to the commands they complete."""
         replies: list[Reply] = []
         try:
             frames = self._decoder.feed(chunk)
@@ -128,7 +128,7 @@ class Session:
         return b"".join(map(encode, replies))
 
     def execute(self, given: Sequence[bytes]) -> Reply:
-        """The reply to one command."""
+        """Run one command and return its reply."""
         name, arguments = given[0].upper(), given[1:]
         try:
             reply = self._own(name, arguments)
@@ -165,7 +165,10 @@ class Session:
         return self.execute(given)
 
     def _own(self, name: bytes, arguments: Sequence[bytes]) -> Reply:
-        """The reply to what concerns the connection; None: it is another command."""
+        """Run a connection-level command such as AUTH or PING.
+
+        Return None for any other command.
+        """
         match name, len(arguments):
             case b"QUIT", _:
                 self.closed = True
@@ -205,7 +208,7 @@ class Session:
         return OK
 
     def _info(self) -> bytes:
-        assert self._store is not None  # `_own` asked
+        assert self._store is not None  # `_own` has checked this
         lines = ("redis_version:7.2.4", "redis_mode:embedded", "server_name:fuzzfarm")
         settings = self._tenants.settings
         limit = (f"maxmemory:{settings.memory_bytes}", f"maxmemory_policy:{settings.eviction}")
@@ -213,7 +216,7 @@ class Session:
 
 
 def encode(reply: Reply) -> bytes:
-    """A reply on the wire."""
+    """Encode a reply in RESP2."""
     match reply:
         case None:
             return b"$-1\r\n"

@@ -11,16 +11,19 @@ Compression = Literal["none", "gzip", "zstd", "brotli"]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Settings:
-    """Settings of one server; each tenant has a store with these limits of its own."""
+    """The settings of one server. The limits apply to each tenant's store separately."""
 
     memory_bytes: int = 256 << 20
-    """Bytes that keys and values may take; 0: any number."""
+    """The memory limit for keys and values in bytes, or 0 for no limit."""
     eviction: Eviction = "noeviction"
     compression: Compression = "none"
     compress_from_bytes: int = 1024
     reap_ms: int = 100
-    """Milliseconds between two passes that remove what has expired."""
+    """The interval between two passes that remove expired keys, in milliseconds."""
     password: str = ""
-    """Password of everybody for AUTH; empty: none. With tenants it is their common secret."""
+    """The password for AUTH, or empty for none.
+
+    With tenants, their passwords are derived from it.
+    """
     tenants: bool = False
-    """Whether `AUTH HOST PASSWORD` chooses the store of a host."""
+    """Whether `AUTH HOST PASSWORD` selects a separate store for each host."""

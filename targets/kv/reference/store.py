@@ -1,4 +1,4 @@
-"""Keys, their values and their ends: what one tenant has."""
+"""The storage of one tenant: keys, values, expiry times, memory accounting and eviction."""
 
 from __future__ import annotations
 
@@ -14,24 +14,24 @@ from fuzzfarm.targets.toolkit import faults
 Hash = dict[bytes, bytes]
 Value = bytes | Hash
 Clock = Callable[[], int]
-"""Function that tells the time in milliseconds since 1970."""
+"""A function that returns the Unix time in milliseconds."""
 KEY_BYTES: Final = 136
-"""Bytes that an entry takes beside its key and value."""
+"""The memory overhead of one entry, in addition to its key and value."""
 FIELD_BYTES: Final = 64
 VISITS: Final = 100
-"""Keys that one pass looks at for their end."""
+"""The number of keys that one expiry pass examines."""
 SAMPLE: Final = 16
-"""Keys of which the one that nobody used for longest is evicted."""
+"""The number of keys that LRU eviction samples in order to evict the least recently used."""
 TRIES: Final = 100
-"""Samples that are taken before there is nothing to evict."""
+"""The number of samples after which eviction gives up."""
 
 
 class OutOfMemoryError(Exception):
-    """The error for what does not fit: nothing was changed."""
+    """A write does not fit within the memory limit, and was not applied."""
 
 
 class Entry:
-    """Entry that is held for a key."""
+    """The stored value of a key, with its size, expiry and time of last use."""
 
     __slots__ = ("end_ms", "packed", "size_bytes", "used_ms", "value")
 
@@ -40,7 +40,7 @@ class Entry:
         self.packed = packed
         self.size_bytes = size_bytes
         self.end_ms = end_ms
-        """Unix time in milliseconds from which on it is gone; None: never."""
+        """The expiry as a Unix time in milliseconds, or None if the key does not expire."""
         self.used_ms = 0
 
 
@@ -54,9 +54,9 @@ class Store:
         self._packing = Packing(settings.compression, settings.compress_from_bytes)
         self._entries: dict[bytes, Entry] = {}
         self._ending = Pool()
-        """Keys that have an end."""
+        """The keys that have an expiry."""
         self._strings = Pool()
-        """Keys that may be evicted."""
+        """The keys that hold strings. Only these may be evicted."""
         self._rng = random.Random(0)
         self._late = faults.on("ends-late")
         self._hidden_only = faults.on("expired-is-only-hidden")
@@ -65,15 +65,15 @@ class Store:
         self._grows = faults.on("limit-ignored-when-growing")
 
     def __len__(self) -> int:
-        """Number of keys, with those that have ended and that nobody has looked at since."""
+        """Return the number of keys, including expired keys that have not been removed yet."""
         return len(self._entries)
 
     def holds(self, key: bytes) -> bool:
-        """Whether there is an entry, even one that has ended."""
+        """Return whether a key has an entry, even an expired one."""
         return key in self._entries
 
     def find(self, key: bytes) -> Entry | None:
-        """The entry of a key; what has ended is removed."""
+        """Return the entry of a key, or None. An expired entry is removed first."""
         entry = self._entries.get(key)
         if entry is None:
             return None
@@ -85,20 +85,20 @@ class Store:
         return entry
 
     def value(self, key: bytes) -> Value | None:
-        """The value of a key as it was given."""
+        """Return the uncompressed value of a key, or None if the key does not exist."""
         entry = self.find(key)
         if entry is None:
             return None
         return self.unpacked(entry)
 
     def unpacked(self, entry: Entry) -> Value:
-        """The value of an entry as it was given."""
+        """Return the uncompressed value of an entry."""
         if entry.packed and isinstance(entry.value, bytes):
             return self._packing.unpack(entry.value)
         return entry.value
 
     def put(self, key: bytes, value: Value, end_ms: int | None) -> None:
-        """Give a key a value. OutOfMemoryError when there is no room: the old one stays."""
+        """Store a value. If it does not fit, raise OutOfMemoryError and keep the old value."""
         packed = False
         if isinstance(value, bytes):
             value, packed = self._packing.pack(value)
@@ -115,7 +115,7 @@ class Store:
         self._hold(key, entry)
 
     def put_all(self, pairs: Sequence[tuple[bytes, bytes]]) -> None:
-        """Give strings to several keys, which then have no end. OutOfMemoryError: to none."""
+        """Store several strings without expiry. On OutOfMemoryError, none of them is stored."""
         before = {key: self._entries.get(key) for key, _ in pairs}
         try:
             for key, value in pairs:
@@ -128,25 +128,25 @@ class Store:
             raise
 
     def rename(self, key: bytes, name: bytes, entry: Entry) -> None:
-        """Give an entry another name; what had it before is gone."""
+        """Move an entry to another key, replacing any entry that is there."""
         self.remove(key)
         self.remove(name)
         entry.size_bytes += len(name) - len(key)
         self._hold(name, entry)
 
     def resize(self, key: bytes, entry: Entry, more_bytes: int) -> None:
-        """Count what a hash grows by, before it does. OutOfMemoryError when there is no room."""
+        """Account for a coming change in a hash's size. Raise OutOfMemoryError if it won't fit."""
         self._make_room(more_bytes, key)
         entry.size_bytes += more_bytes
         self.used_bytes += more_bytes
 
     def end(self, key: bytes, entry: Entry, end_ms: int | None) -> None:
-        """Say when a key ends."""
+        """Set the expiry time of a key, or remove it if `end_ms` is None."""
         entry.end_ms = end_ms
         self._note_end(key, end_ms)
 
     def remove(self, key: bytes) -> bool:
-        """Whether there was such a key."""
+        """Remove a key, and return whether it had an entry."""
         entry = self._entries.pop(key, None)
         if entry is None:
             return False
@@ -157,21 +157,21 @@ class Store:
         return True
 
     def clear(self) -> None:
-        """Forget all keys."""
+        """Remove all keys."""
         self._entries.clear()
         self._ending.clear()
         self._strings.clear()
         self.used_bytes = 0
 
     def names(self) -> Iterator[bytes]:
-        """All keys that have not ended."""
+        """Yield all keys that have not expired."""
         now_ms = self.clock()
         for key, entry in list(self._entries.items()):
             if entry.end_ms is None or not self._is_over(entry.end_ms, now_ms):
                 yield key
 
     def reap(self) -> int:
-        """Number of keys removed in one pass; the next pass goes on behind it."""
+        """Remove the expired keys among the next `VISITS` keys with an expiry, and count them."""
         now_ms = self.clock()
         removed = 0
         for key in self._ending.turn(VISITS, on=not self._starves):
@@ -181,7 +181,7 @@ class Store:
         return removed
 
     def _hold(self, key: bytes, entry: Entry) -> None:
-        """Put an entry in a place where none is."""
+        """Insert an entry under a key that has none."""
         self._entries[key] = entry
         self.used_bytes += entry.size_bytes
         if isinstance(entry.value, bytes):
@@ -198,7 +198,7 @@ class Store:
             self._ending.add(key)
 
     def _make_room(self, more_bytes: int, key: bytes) -> None:
-        """Evict until so many bytes more fit; OutOfMemoryError when that cannot be."""
+        """Evict keys other than `key` until `more_bytes` fit, or raise OutOfMemoryError."""
         limit = self._settings.memory_bytes
         if not limit or more_bytes <= 0 or (self._grows and key in self._entries):
             return
@@ -209,7 +209,7 @@ class Store:
             self.remove(victim)
 
     def _victim(self, kept: bytes) -> bytes | None:
-        """The key to evict, of strings alone; None: nothing may go."""
+        """Choose a string key to evict, or return None if no key may be evicted."""
         eviction = self._settings.eviction
         if eviction == "noeviction":
             return None
@@ -228,7 +228,7 @@ class Store:
 
 
 def size_of(value: Value) -> int:
-    """Bytes that a value takes."""
+    """Return the memory that a value is accounted for, in bytes."""
     if isinstance(value, bytes):
         return len(value)
     return sum(len(name) + len(held) + FIELD_BYTES for name, held in value.items())

@@ -1,4 +1,4 @@
-"""Commands on strings and counters, as Redis documents them."""
+"""The reference server's string and counter commands, following the Redis documentation."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from fuzzfarm.targets.toolkit import faults
 
 LONGEST_BYTES: Final = 512 << 20
 _ENDS: Final = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b"PXAT": (1, False)}
-"""Option → milliseconds of its unit, and whether it counts from now."""
+"""For each expiry option of SET, its unit in milliseconds and whether it is relative to now."""
 
 
 def text_of(store: Store, key: bytes) -> bytes | None:
-    """The string of a key; RefusedError when it holds something else."""
+    """Return the string at a key, or None. Raise RefusedError if the key holds another type."""
     value = store.value(key)
     if isinstance(value, dict):
         raise RefusedError(words.WRONG_TYPE)
@@ -26,24 +26,25 @@ def text_of(store: Store, key: bytes) -> bytes | None:
 
 
 def get(store: Store, key: bytes) -> Reply:
-    """The value, or nothing."""
+    """Return the value of a key, or None if it does not exist."""
     return text_of(store, key)
 
 
 @dataclasses.dataclass(slots=True)
 class _Options:
-    """Options behind the value of SET."""
+    """The parsed options of a SET command."""
 
     end_ms: int | None = None
     keeps: bool = False
     gets: bool = False
     only: str = ""
-    """`NX`: where nothing is; `XX`: where something is; `IFEQ`: where `equals` is."""
+    """The condition: `NX` (key is missing), `XX` (key exists), `IFEQ` (value is `equals`) or
+    empty."""
     equals: bytes = b""
 
 
 def set_(store: Store, key: bytes, value: bytes, *rest: bytes) -> Reply:
-    """OK or, with GET, the old value; nothing when a condition does not hold."""
+    """Run SET. Return the old value with GET, and otherwise OK, or None if the condition fails."""
     options = _options(store, rest)
     there = _is_there(store, key)
     entry = store.find(key)
@@ -64,12 +65,12 @@ def set_(store: Store, key: bytes, value: bytes, *rest: bytes) -> Reply:
 
 
 def _is_there(store: Store, key: bytes) -> bool:
-    """Whether a key is there, for a condition."""
+    """Return whether a key exists, for the conditions NX and XX."""
     return store.holds(key) if faults.on("condition-sees-ended") else store.find(key) is not None
 
 
 def _options(store: Store, rest: Sequence[bytes]) -> _Options:
-    """Options of SET. One may stand there twice: then the last one counts."""
+    """Parse the options of SET. If an option is repeated, its last value counts."""
     options = _Options()
     until, when = b"", b""
     left = list(rest)
@@ -94,26 +95,26 @@ def _options(store: Store, rest: Sequence[bytes]) -> _Options:
 
 
 def _lasting(store: Store, word: bytes, unit: int, name: str, *, relative: bool = True) -> int:
-    """An end for a new value, which has to last: 0 and less are refused."""
+    """Return the expiry time for a new value. Raise RefusedError unless `word` is positive."""
     if words.integer(word) <= 0:
         raise RefusedError(f"ERR invalid expire time in '{name}' command")
     return words.end_ms(word, unit, store.clock(), name, relative=relative)
 
 
 def setex(store: Store, key: bytes, seconds: bytes, value: bytes) -> Reply:
-    """SET with a time to live."""
+    """Store a value with a time to live in seconds."""
     store.put(key, value, _lasting(store, seconds, 1000, "setex"))
     return OK
 
 
 def psetex(store: Store, key: bytes, ms: bytes, value: bytes) -> Reply:
-    """SET with a time to live in milliseconds."""
+    """Store a value with a time to live in milliseconds."""
     store.put(key, value, _lasting(store, ms, 1, "psetex"))
     return OK
 
 
 def setnx(store: Store, key: bytes, value: bytes) -> Reply:
-    """1 when nothing was there."""
+    """Store a value if the key does not exist. Return 1 if it was stored, and 0 otherwise."""
     if _is_there(store, key):
         return 0
     store.put(key, value, None)
@@ -121,27 +122,27 @@ def setnx(store: Store, key: bytes, value: bytes) -> Reply:
 
 
 def getset(store: Store, key: bytes, value: bytes) -> Reply:
-    """The old value."""
+    """Store a value and return the old one."""
     old = text_of(store, key)
     store.put(key, value, None)
     return old
 
 
 def getdel(store: Store, key: bytes) -> Reply:
-    """The value, which is removed."""
+    """Remove a key and return its value."""
     old = text_of(store, key)
     store.remove(key)
     return old
 
 
 def mget(store: Store, *keys: bytes) -> Reply:
-    """Values in the order of the keys; nothing for what is no string."""
+    """Return the values of the keys in order, with None for each key that holds no string."""
     values = (store.value(key) for key in keys)
     return [value if isinstance(value, bytes) else None for value in values]
 
 
 def mset(store: Store, *pairs: bytes) -> Reply:
-    """All or nothing."""
+    """Store several values atomically."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'mset' command")
     together = list(zip(pairs[::2], pairs[1::2], strict=True))
@@ -154,7 +155,7 @@ def mset(store: Store, *pairs: bytes) -> Reply:
 
 
 def msetnx(store: Store, *pairs: bytes) -> Reply:
-    """1 when none of the keys was there."""
+    """Store several values if none of the keys exists. Return 1 if so, and 0 otherwise."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'msetnx' command")
     if any(store.find(key) is not None for key in pairs[::2]):
@@ -178,22 +179,22 @@ def _add(store: Store, key: bytes, more: int) -> int:
 
 
 def incr(store: Store, key: bytes) -> Reply:
-    """The new number."""
+    """Add 1 to a counter and return its new value."""
     return _add(store, key, 1)
 
 
 def decr(store: Store, key: bytes) -> Reply:
-    """The new number."""
+    """Subtract 1 from a counter and return its new value."""
     return _add(store, key, -1)
 
 
 def incrby(store: Store, key: bytes, more: bytes) -> Reply:
-    """The new number."""
+    """Add an amount to a counter and return its new value."""
     return _add(store, key, words.integer(more))
 
 
 def decrby(store: Store, key: bytes, less: bytes) -> Reply:
-    """The new number. The lowest of all has no opposite."""
+    """Subtract an amount from a counter and return its new value. -2**63 cannot be negated."""
     number = words.integer(less)
     if number == words.LOWEST:
         raise RefusedError("ERR decrement would overflow")
@@ -201,7 +202,7 @@ def decrby(store: Store, key: bytes, less: bytes) -> Reply:
 
 
 def append(store: Store, key: bytes, more: bytes) -> Reply:
-    """The new length."""
+    """Append to a string and return its new length."""
     entry, text = store.find(key), text_of(store, key) or b""
     if len(text) + len(more) > LONGEST_BYTES:
         raise RefusedError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
@@ -211,7 +212,7 @@ def append(store: Store, key: bytes, more: bytes) -> Reply:
 
 
 def strlen(store: Store, key: bytes) -> Reply:
-    """Bytes of the value."""
+    """Return the length of a string in bytes."""
     if faults.on("length-as-stored"):
         entry = store.find(key)
         if entry is not None and isinstance(entry.value, bytes):

@@ -1,4 +1,4 @@
-"""Words of a command read as numbers and options, and the errors that Redis documents for them."""
+"""Parses integer and time arguments, and defines the error messages that Redis uses."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ _INTEGER: Final = re.compile(rb"0|-?[1-9][0-9]{0,18}")
 
 
 class RefusedError(Exception):
-    """The error of a command that is refused; its text is the reply."""
+    """The server rejects a command. The exception's message becomes the error reply."""
 
     @property
     def reply(self) -> Refusal:
-        """The error reply: one line, whatever a client's word in it says."""
+        """The error reply, which is a single line even if it quotes an argument with line ends."""
         return Refusal(" ".join(str(self).splitlines()).encode())
 
 
 def integer(word: bytes, refusal: str = NO_INTEGER) -> int:
-    """A whole number of 64 bits as Redis writes one: no blanks, no plus, no leading zeros."""
+    """Parse a 64-bit integer as Redis does, rejecting whitespace, a plus sign and leading zeros."""
     if _INTEGER.fullmatch(word) is not None:
         number = int(word)
         if LOWEST <= number <= HIGHEST:
@@ -36,7 +36,7 @@ def integer(word: bytes, refusal: str = NO_INTEGER) -> int:
 
 
 def end_ms(word: bytes, unit_ms: int, now_ms: int, name: str, *, relative: bool) -> int:
-    """The moment at which something ends, in milliseconds; RefusedError when there is none such."""
+    """Parse an expiry into a Unix time in milliseconds. Raise RefusedError if it overflows."""
     number = integer(word)
     invalid = f"ERR invalid expire time in '{name}' command"
     if abs(number) > HIGHEST // unit_ms:

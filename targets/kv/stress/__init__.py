@@ -1,1 +1,2 @@
-"""The suite `stress`: many clients, many keys, little memory, and whose data is whose."""
+"""The `stress` suite: scenarios for many clients, expiry, compression, tenants and memory
+limits."""

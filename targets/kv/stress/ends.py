@@ -1,4 +1,4 @@
-"""Keys that live for parts of a second are gone in time, and not before."""
+"""The `ends` scenario: keys with sub-second lifetimes expire neither too early nor too late."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ KEYS: Final = 1000
 SHORTEST_MS: Final = 100
 LONGEST_MS: Final = 500
 EARLY_MS: Final = 50
-"""A key may be gone so much too early,"""
+"""The number of milliseconds by which a key may expire too early."""
 LATE_MS: Final = 200
-"""and so much too late."""
+"""The number of milliseconds by which a key may expire too late."""
 
 
 def ends(server: Speakers, scale: float) -> str:
@@ -69,7 +69,7 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
         now_s = time.monotonic()
         for key, is_there in zip(left, there, strict=True):
             life_ms = lives[key]
-            # It was set between two moments, and is gone since the last look or later.
+            # The key was set between `before_s` and `set_s`, and expired after the last poll.
             if is_there and deadline.is_over(asked_s - set_s - life_ms / 1000):
                 raise Violation("stress: ends: a key outlives its end", f"{life_ms} ms")
             if not is_there:

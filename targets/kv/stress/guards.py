@@ -1,4 +1,4 @@
-"""What only a server that can be configured shows: compression, tenants, and too little memory."""
+"""The scenarios that need a configurable server: compression, tenants and the memory limit."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.talk import Refusal, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Configured = Callable[[Mapping[str, Any]], Private]
-"""Function from a configuration to a server that has it, started when first asked."""
+"""A function that returns a server with the given configuration, which starts on first use."""
 VALUES: Final = 10_000
 TENANTS: Final = 10
 WRITES: Final = 1000
@@ -26,7 +26,7 @@ LIBRARIES: Final = {"gzip": "zlib", "zstd": "zstandard", "brotli": "brotli"}
 
 
 def compression(start: Configured, scale: float) -> str:
-    """10,000 values for each way to compress come back byte for byte; how small they were."""
+    """Check that 10,000 values survive each compression algorithm, and return the ratios."""
     told = []
     for way, library in LIBRARIES.items():
         if importlib.util.find_spec(library) is None:
@@ -44,7 +44,7 @@ def compression(start: Configured, scale: float) -> str:
 
 
 def tenants(start: Configured, scale: float) -> str:
-    """10 tenants write 1,000 keys of the same names at once; each reads its own, nobody others'."""
+    """Have 10 tenants write the same 1,000 key names at once, and check that they are isolated."""
     server = start({"password": SECRET, "tenants": True})
     hosts = [b"shop.example-%d" % number for number in range(TENANTS)]
     writes = max(10, int(WRITES * scale))
@@ -64,7 +64,7 @@ def tenants(start: Configured, scale: float) -> str:
 
 
 def memory(server: Private, scale: float) -> str:
-    """A server of 10 MB is filled until it refuses: then old data stays as it was."""
+    """Fill a 10 MB server until it rejects writes, and check that the stored data is intact."""
     talk = server.connect()
     kept: list[int] = []
     refused = 0
@@ -76,7 +76,7 @@ def memory(server: Private, scale: float) -> str:
             if reply.kind != "OOM":
                 raise Violation("stress: memory: another error than OOM", reply.decode())
             refused += 1
-        else:  # one may fit again behind a refused one: a client's buffers are memory, too
+        else:  # a write may fit after a rejected one, because client buffers count as memory too
             kept.append(number)
     if not refused:
         raise Violation(
@@ -92,7 +92,7 @@ def memory(server: Private, scale: float) -> str:
 
 
 def _values(count: int) -> Iterator[bytes]:
-    """Texts of different lengths, every tenth of them bytes without any order."""
+    """Yield compressible values of varying length. Every tenth value is random bytes instead."""
     rng = random.Random(1)
     words = [rng.randbytes(4).hex().encode() for _ in range(200)]
     for number in range(count):

@@ -1,7 +1,7 @@
-"""A generator of load: many connections in one thread, each with several commands on the way.
+"""A load generator that drives many pipelined connections from one thread.
 
-Requests and the replies that are right are bytes that were made before, so that a reply costs a
-comparison. How busy this process was tells whether the server or the generator was the limit.
+Requests and expected replies are prepared as bytes, so checking a reply is one comparison. The
+generator's CPU use shows whether the server or the generator was the bottleneck.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PATIENCE_S: Final = 30.0
-"""Wall seconds without a byte after which a server does not answer any more."""
+"""The wall-clock seconds without any reply after which the server counts as hung."""
 CONNECT_S: Final = 10.0
 _READ_BYTES: Final = 1 << 18
 _ERROR: Final = re.compile(rb"^-(.+)\r$", re.MULTILINE)
 Exchange = tuple[bytes, bytes, int]
-"""Commands that are sent together, the bytes of the right replies, and how many they are."""
+"""A batch of encoded commands, the expected reply bytes, and the number of commands."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Load:
-    """Result of a flood of commands."""
+    """The measurements of one call of `flood`."""
 
     commands: int
     wall_s: float
     own_s: float
-    """CPU seconds that the generator used."""
+    """The CPU seconds that the load generator used."""
 
     def __str__(self) -> str:
         rate, share = self.commands / self.wall_s, self.own_s / self.wall_s
@@ -53,9 +53,9 @@ class _Client:
 
 
 def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) -> Load:
-    """Play the exchanges of all clients at once. Violation for a reply that is not the right one.
+    """Run the exchanges of all clients concurrently. Raise Violation for a wrong or missing reply.
 
-    `what` is the scenario, for the name of a crash.
+    `what` names the scenario in the crash key.
     """
     began_s, used_s = time.monotonic(), time.process_time()
     commands = 0
@@ -94,7 +94,7 @@ def _connected(server: Speakers, what: str) -> socket.socket:
 
 
 def _next(client: _Client) -> int:
-    """Send what comes next; the number of its commands, 0 at the end."""
+    """Send a client's next batch, and return its number of commands, or 0 if none is left."""
     exchange = next(client.exchanges, None)
     if exchange is None:
         return 0
@@ -105,7 +105,7 @@ def _next(client: _Client) -> int:
 
 
 def _is_answered(client: _Client, what: str, *, is_shared: bool) -> bool:
-    """Whether all replies have come, which have to be the right ones."""
+    """Receive data and return whether all replies have arrived. Raise Violation if one is wrong."""
     try:
         data = client.connection.recv(_READ_BYTES)
     except OSError as error:

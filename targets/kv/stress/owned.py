@@ -1,4 +1,4 @@
-"""The scenarios that a store of yours can be put through: a storm of writes, and ends on time."""
+"""The `storm` and `ends` scenarios for a user's Python store."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from fuzzfarm.targets.toolkit.world.threads import at_once
 
 CLIENTS: Final = 20
 KEYS: Final = 1000
-"""Keys of each client at scale 1."""
+"""The number of keys that each client writes at scale 1."""
 LATE_S: Final = LATE_MS / 1000
 
 
 def storm(store: Own, scale: float) -> str:
-    """20 clients write 1,000 keys each at once; then each reads all of its own."""
+    """Have 20 clients write 1,000 keys each concurrently, and then read back all of their keys."""
     keys = max(1, int(KEYS * scale))
     began_s = time.monotonic()
     left = [range(0)] * CLIENTS  # for each client, the numbers of the keys that it has to delete
@@ -54,7 +54,8 @@ def storm(store: Own, scale: float) -> str:
 
 
 def ends(store: Own, scale: float) -> str:
-    """Keys that live for 100 to 500 ms are gone 200 ms later."""
+    """Check that keys with lifetimes of 100 to 500 ms are gone 200 ms after the last one
+    expires."""
     client = store.client(0)
     if client.expire is None:
         return "left out: this store knows no ends"

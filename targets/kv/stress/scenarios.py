@@ -1,4 +1,4 @@
-"""The check `stress`: which scenario an input names, and what it needs of the subject."""
+"""The entry point of the `stress` suite, which runs a scenario if the subject supports it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ NOT_HERE: Final = "left out: this server cannot be told to"
 
 
 def check(data: bytes, pair: Pair | Own) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario and scale named in `data`, and return its measurements or raise
+    Violation."""
     name, scale = scenario.read(data, SCENARIOS)
     if isinstance(pair, Own):
         return {"storm": owned.storm, "ends": owned.ends}.get(name, _not_here)(pair, scale)
@@ -65,13 +66,13 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
 
 
 def _limited(pair: Pair) -> Private | None:
-    """A server of 10 MB that evicts nothing; None: this one cannot be told."""
+    """Return a server limited to 10 MB without eviction, or None if it cannot be configured."""
     if pair.configured is not None:
         return pair.configured({"memory": f"{guards.LIMIT_MB}MB"})
     server = pair.networked
     if not isinstance(server, Private):
         return None
-    server.stop()  # what its memory holds besides data is little then
+    server.stop()  # a fresh server uses little memory for anything but data
     limit = b"%d" % (guards.LIMIT_MB << 20)
     for setting in ((b"maxmemory-policy", b"noeviction"), (b"maxmemory", limit)):
         if isinstance(server.ask(b"CONFIG", b"SET", *setting), Refusal):
@@ -80,7 +81,7 @@ def _limited(pair: Pair) -> Private | None:
 
 
 def _memory_of(server: Private) -> str:
-    """Memory of the server's process, if it is one of its own."""
+    """Describe the peak memory of the server's process, if it has its own process."""
     pid = server.pid
     if pid is None:
         return "within this process"

@@ -1,4 +1,4 @@
-"""Many clients write at once; then all that was written is read and compared."""
+"""The `storm` scenario: many clients write concurrently, and then every key is read back."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from fuzzfarm.targets.toolkit.leftovers import cleaning
 
 CLIENTS: Final = 100
 KEYS: Final = 10_000
-"""Keys of each client at scale 1."""
+"""The number of keys that each client writes at scale 1."""
 TOGETHER: Final = 100
-"""Commands that a client sends at once."""
+"""The number of commands that a client sends in one pipeline."""
 KEY_BYTES: Final = 200
 """Memory for one small key. Redis 7.0 takes about 110 bytes, and more while it rehashes."""
 CLIENT_BYTES: Final = 1 << 16
 """Memory for the buffers of one connection."""
 _WHO: Final = b"\0\0"
-"""Place of a client's number in what all of them send."""
+"""The placeholder for a client's number in the requests that all clients share."""
 _NAMES: Final = tuple(b"%02d" % number for number in range(CLIENTS))
 _LOOK_EVERY: Final = 20
-"""Exchanges between two questions to a user's server about its free memory."""
+"""The number of exchanges between two checks of the free memory of a user's server."""
 Block = list[tuple[bytes, bytes]]
-"""Keys and values that a client sends at once."""
+"""The keys and values that a client sends in one pipeline."""
 
 
 def storm(server: Speakers, scale: float) -> str:
@@ -63,7 +63,7 @@ def _play(server: Speakers, blocks: list[Block], goes_on: Callable[[int], bool])
                 return
             yield request.replace(_WHO, name), expected.replace(_WHO, name), count
 
-    # Made once for all clients, or the generator would be slower than a good server.
+    # All clients share these bytes, because otherwise the generator would be the bottleneck.
     writes, reads = [*map(_writes, blocks)], [*map(_reads, blocks)]
     written = flood(server, [client(name, writes) for name in _NAMES], "storm")
     read = flood(server, [client(name, reads) for name in _NAMES], "storm, read back")
@@ -82,7 +82,7 @@ def _deletes(block: Block) -> list[bytes]:
 
 
 def _pairs(prefix: bytes, first: int, end: int) -> list[tuple[bytes, bytes]]:
-    """Keys and values of some numbers."""
+    """Return the keys and values for the numbers from `first` up to, but excluding, `end`."""
     return [
         (b"%b%b:%d" % (prefix, _WHO, n), b"value %d of %b" % (n, _WHO)) for n in range(first, end)
     ]

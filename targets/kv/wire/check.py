@@ -1,8 +1,8 @@
-"""Plays one dialog, and sees whether the server lives, answers in time, and answers in step.
+"""Sends one message sequence, and checks that the server survives and answers each command once.
 
-Behind every dialog goes a PING with a text of its own, on each connection that is in step, and on
-one that the dialog does not use. A connection that is not, because a frame was cut or malformed, is
-ended by the client: whatever the server had to say comes before its own end, so nobody sleeps.
+Afterwards, a PING with a unique text goes to the control connection and to each connection that is
+still in sync. A connection that sent a truncated or malformed frame is half-closed instead. The
+server's replies then arrive before it closes its side, so the check never has to sleep.
 """
 
 from __future__ import annotations
@@ -29,44 +29,44 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PING: Final = encode((b"PING",))
 _STATE: Final = frozenset({b"MULTI", b"EXEC"})
-"""Commands behind which a connection is not what it was."""
+"""The commands that change the state of a connection, so that it cannot be reused."""
 _attacked: Final[weakref.WeakKeyDictionary[Pair, Attacked]] = weakref.WeakKeyDictionary()
 
 
 @dataclasses.dataclass(slots=True)
 class Client:
-    """One connection of a dialog, from its first message to its end."""
+    """One connection of a message sequence, from its first message until it closes."""
 
     data: bytes = b""
-    """All that it sends."""
+    """All bytes that the client sends."""
     known: bool = False
-    """Whether it comes with the password said, on a connection that others had before."""
+    """Whether the client starts out authenticated, possibly on a reused connection."""
     heard: Heard = dataclasses.field(default_factory=Heard)
     talk: Talk | None = None
     logins: int = 0
-    """Number of times that it had to say it for this dialog."""
+    """The number of AUTH commands that were sent together with the client's own data."""
     pieces: int = 0
-    """Number of times that it sends something."""
+    """The number of separate writes in which the client sends its data."""
     sent: int = 0
     mark: bytes = b""
-    """Text of the PING behind its commands; empty: it ends the connection instead."""
+    """The text of the PING after its commands, or empty if the client half-closes instead."""
     gone: bool = False
-    """Whether the server closed the connection while it was being written to."""
+    """Whether the server closed the connection while the client was writing."""
 
     @property
     def is_plain(self) -> bool:
-        """Whether its connection is in step behind its commands, and as good as before."""
+        """Whether the connection is in sync, authenticated and reusable after its commands."""
         heard = self.heard
         names = {words[0].upper() for words in heard.commands}
         return heard.end == WHOLE and heard.known and not names & _STATE
 
 
 Step = tuple[Client, bytes | None]
-"""A client and what it sends; None: it leaves."""
+"""A client and the bytes that it sends, or None if it disconnects."""
 
 
 def check(data: bytes, subject: Pair) -> None:
-    """Play a dialog. FarmError when the bytes are none."""
+    """Send the message sequence in `data`. Raise FarmError if `data` is not such a sequence."""
     try:
         dialog = read(data)
     except ValueError as error:
@@ -100,7 +100,7 @@ def _close(clients: Iterable[Client]) -> None:
 def _play_shared(
     server: Attacked, shared: Shared, data: bytes, steps: Sequence[Step], clients: Sequence[Client]
 ) -> None:
-    """Play a dialog to a user's server, on this worker's keys and within its free memory."""
+    """Send a sequence to a user's server, on this worker's keys and within its free memory."""
     load_bytes = guard.load_bytes([(client.data, client.heard) for client in clients])
     if load_bytes is None:
         raise Undecided("dialogs not sent because they could allocate too much memory")
@@ -116,7 +116,7 @@ def _play_shared(
 
     with cleaning(delete):
         _play(server, renamed, clients)
-        left.clear()  # a dialog that ends normally has deleted its keys
+        left.clear()  # a sequence that ends normally has deleted its keys
 
 
 def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) -> list[Step]:
@@ -130,8 +130,11 @@ def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) ->
 
 
 def _clients(dialog: Dialog, *, shared: bool) -> list[Step]:
-    """Who sends what, step by step. A server of the user's knows its clients already: there, they
-    do not log in."""
+    """Convert a message sequence into steps, each with its client.
+
+    A leading login is removed and the client is marked as authenticated. On a user's server, all
+    clients start out authenticated.
+    """
     here: dict[int, Client] = {}
     steps: list[Step] = []
     for message in dialog:
@@ -172,7 +175,7 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
             if not client.mark:
                 _finish(client)
         troubles = [_trouble(server, client) for client in here]
-        # Not before: a connection that is new is read later than one that the server knows.
+        # This comes last, because a server reads a new connection later than an established one.
         mark = server.mark()
         server.ask_for(mark, set().union(*(guard.keys_of(one.heard.possible) for one in clients)))
         server.wait_for(mark)
@@ -185,8 +188,11 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
 
 
 def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
-    """The steps with as few system calls as show the same: whole frames that follow each other are
-    sent at once, and the PING with the last of them."""
+    """Merge steps to save system calls without changing what is tested.
+
+    Consecutive whole frames of one client are sent together, and its PING goes with the last of
+    them.
+    """
     joined: list[Step] = []
     sent: dict[int, int] = {}
     last = {id(client): at for at, (client, _) in enumerate(steps)}
@@ -206,7 +212,8 @@ def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
 
 
 def _send(server: Attacked, client: Client, data: bytes) -> None:
-    """Send a piece; the one before it has been read by then if it ended within a frame."""
+    """Send one piece. If the previous one ended within a frame, wait until the server has read
+    it."""
     begun, client.sent = client.sent, client.sent + len(data)
     if client.talk is None:
         client.talk, login = server.open(known=client.known)
@@ -214,7 +221,7 @@ def _send(server: Attacked, client: Client, data: bytes) -> None:
         if client.logins:
             data = login + data
         elif client.pieces > 1:
-            # A new connection is read later than one that the server knows: make it one of these.
+            # A server reads a new connection later than an established one, so establish it.
             client.talk.send(login or PING)
             client.talk.read()
     elif begun not in client.heard.borders:
@@ -224,21 +231,23 @@ def _send(server: Attacked, client: Client, data: bytes) -> None:
     if not client.gone:
         try:
             client.talk.send(data)
-        except Closed:  # it may do that behind what is malformed
+        except Closed:  # a server may close the connection after malformed input
             client.gone = True
 
 
 def _finish(client: Client) -> None:
-    """Have the server end the connection behind its last reply."""
-    assert client.talk is not None  # the caller chose those that are connected
+    """Half-close the connection, so that the server closes it after its last reply."""
+    assert client.talk is not None  # the caller selects connected clients
     with contextlib.suppress(Closed):
         client.talk.finish()
 
 
 def _hear_out(client: Client) -> None:
-    """Wait until the server has done all that the client sent. Otherwise it might write a key after
-    those of the dialog were deleted, and leave it among the data of others."""
-    assert client.talk is not None  # the caller asked
+    """Wait until the server has processed everything that the client sent.
+
+    Otherwise it might write a key after the cleanup, and leave that key among the user's data.
+    """
+    assert client.talk is not None  # the caller has checked this
     _finish(client)
     with contextlib.suppress(Closed, Hung):
         while True:
@@ -246,9 +255,11 @@ def _hear_out(client: Client) -> None:
 
 
 def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
-    """Defect of a client's replies: its name, and the replies as text; None when they are right.
-    Raises Closed or Hung when the server itself must be looked at."""
-    assert client.talk is not None  # as above
+    """Read a client's replies. Return the name and details of any defect in them, or None.
+
+    Raise Closed or Hung if the server itself must be examined.
+    """
+    assert client.talk is not None  # the caller selects connected clients
     talk, heard, replies = client.talk, client.heard, list[Reply]()
     least = len(heard.commands) + client.logins
     most = least + heard.empty + (heard.end != WHOLE)
@@ -262,12 +273,12 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
         if client.mark:
             raise
         if "reset" in str(closed):
-            return None  # replies may be lost with what the server did not read
+            return None  # a reset can discard replies when the server has unread input
     except Hung:
         if client.mark:
             raise
-        # It may have said all, and keep a connection that its client has ended: the PING on the
-        # other connection tells.
+        # The server may have sent all replies and kept the half-closed connection open. The PING on
+        # the control connection shows whether it hangs.
     except Malformed as error:
         talk.close()
         return "what comes is no reply", str(error)
@@ -277,21 +288,21 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
         client.talk = None
     else:
         talk.close()
-        most -= in_step  # something comes behind the last reply
+        most -= in_step  # there are extra bytes after the last reply
     if heard.end == LOST or least <= len(replies) <= most:
         return None
     if 0 < len(replies) < least and not heard.known:
-        return None  # Redis 8 leaves strangers whose replies wait, so that they cannot fill memory
+        return None  # Redis 8 drops unauthenticated clients with unread replies to save memory
     what = "a command without a reply" if len(replies) < least else "more replies than commands"
     return what, f"commands: {least}, replies: {replies!r:.500}"
 
 
 def stop(subject: Pair) -> None:
-    """End what this process has started for a subject."""
+    """Stop the private server and the connections that this check has opened for a subject."""
     if subject in _attacked:
         _attacked.pop(subject).stop()
 
 
 def pid_of(subject: Pair) -> int | None:
-    """Id of the process of a subject's private server; None when it has none."""
+    """Return the process ID of a subject's private server, or None if it has no such process."""
     return _attacked[subject].pid

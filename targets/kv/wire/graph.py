@@ -1,7 +1,7 @@
-"""The request graph: logins, commands on every type, a transaction. Only boofuzz's process has it.
+"""The boofuzz request graph: logins, commands on each data type, and a transaction.
 
-Each frame is written out, so that counts, lengths, line ends, names and arguments are all values
-that change.
+Only the boofuzz process imports this module. Each frame is built from separate fields, so that
+counts, lengths, line ends, names and arguments are all mutated.
 """
 
 from __future__ import annotations
@@ -13,22 +13,22 @@ from boofuzz import Block, Bytes, Delim, Group, Request, Size, Static
 from fuzzfarm.targets.kv.wire import PASSWORD, PREFIX
 
 MOST_BYTES = 20_000
-"""Length of the longest argument: beyond 16 KiB servers have another way to read."""
+"""The maximum size of an argument. Servers use a different code path above 16 KiB."""
 COUNTS = (b"0", b"-1", b"1", b"2", b"7", b"11", b"1048576", b"1048577", b"2147483647", b"+3")
-"""Numbers of words that a frame may claim in place of the right one."""
+"""The element counts that a frame may announce instead of the correct one."""
 HUGE = (b"4294967296", b"9223372036854775807", b"-9223372036854775809", b"", b"03", b"3 ")
-"""Numbers that overflow, and what is no number."""
+"""Element counts that overflow or are not valid integers."""
 NAMES = (b"", b"get", b"GET\0", b"G E T", b"%s%n", b"\xff" * 64, b"?" * 20_000)
-"""Names of commands that no server has."""
+"""Unusual and invalid command names."""
 NUMBERS = (
     *(b"0", b"-1", b"9223372036854775807", b"-9223372036854775808", b"9223372036854775808"),
     *(b"1e400", b"nan", b"-inf", b"0x10", b" 1", b""),
 )
-"""Arguments where a number belongs."""
+"""Extreme and invalid values for numeric arguments."""
 
 
 def build(session: Any) -> None:
-    """Connect all requests: behind a login, and some without one."""
+    """Add all requests to the session's graph. Most follow a login, and some do not."""
     login = command("login", b"AUTH", PASSWORD)
     wrong = command("wrong", b"AUTH", b"default", b"guess")
     requests = [
@@ -58,12 +58,12 @@ def build(session: Any) -> None:
 
 
 def key(name: bytes) -> bytes:
-    """The name of a key that the farm may write."""
+    """Return a key name with the prefix that fuzzfarm may write to."""
     return PREFIX + name
 
 
 def command(name: str, *words: bytes) -> Request:
-    """One command as a frame: `*N`, and the length and the bytes of each word."""
+    """Return the boofuzz request for one command: `*N`, then the length and bytes of each word."""
     number = b"%d" % len(words)
     count = Group("count", [number, *COUNTS, *HUGE], number)
     parts = [part for place, word in enumerate(words) for part in _word(place, word)]
@@ -71,7 +71,7 @@ def command(name: str, *words: bytes) -> Request:
 
 
 def _word(place: int, word: bytes) -> list[Any]:
-    """The parts of one word; the first of a frame is the command's name."""
+    """Return the boofuzz fields of one word. The word at index 0 is the command name."""
     if place == 0:
         text = [Group("name", [word, *NAMES], word)]
     elif word.startswith(PREFIX):

@@ -1,8 +1,9 @@
-"""Which bytes may be sent: a mutation must not spell a command that does more than use data.
+"""Decides which bytes may be sent, so that no mutation spells a command beyond data access.
 
-Two rules, as servers may find commands elsewhere than they should. Whole frames name a command of
-the list, or what no server can have as a name. And nowhere, in an argument or across a border,
-stand the letters of a command that administers, replicates, flushes, dials out or runs code.
+There are two rules, because a server may find commands in unexpected positions. First, each
+complete frame must name a command in `KEYS`, or have a name that no server could have. Second, the
+bytes must nowhere contain the name of a command that administers, replicates, flushes, connects to
+another host or runs code.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ KEYS: Final[Mapping[bytes, slice]] = {
     **{b"MSET": slice(0, None, 2), b"DEL": slice(0, None)},
     **dict.fromkeys((b"PING", b"AUTH", b"MULTI", b"EXEC"), _NONE),
 }
-"""Names of the commands that are sent, and which of their arguments are keys."""
+"""The commands that may be sent, each with the slice of its arguments that are keys."""
 NEVER: Final = (
     *(b"ACL", b"AOF", b"ASKING", b"CLIENT", b"CLUSTER", b"COMMAND", b"CONFIG", b"DEBUG", b"DUMP"),
     *(b"EVAL", b"FAILOVER", b"FCALL", b"FLUSH", b"FUNCTION", b"LATENCY", b"MEMORY", b"MIGRATE"),
@@ -33,41 +34,44 @@ NEVER: Final = (
     *(b"SELFTEST", b"SHUTDOWN", b"SLAVE", b"SLOWLOG", b"SUBSCRIBE", b"SWAPDB", b"SYNC", b"WAIT"),
     b"XSETID",
 )
-"""Letters that names of commands have which are never sent, in any case."""
+"""Parts of the names of forbidden commands. They are matched anywhere, ignoring case."""
 _LETTERS: Final = re.compile(rb"[A-Za-z]{3,}")
 _LINE: Final = re.compile(rb"(?i)(?:" + b"|".join(KEYS) + rb")[ \t\"']")
-"""Beginning of a command that has no frame, wherever it stands."""
+"""A pattern for the start of an allowed command in inline form, anywhere in the data."""
 _NAME: Final = re.compile(rb"[0-9A-Za-z_.|:-]{1,64}")
-"""What a server may have as the name of a command."""
+"""A pattern for anything that a server could have as a command name."""
 _INLINE: Final = re.compile(rb"""[\w.|-]{2}[A-Za-z](?:[ \t\v\f]|\r[^\n])|["']""")
-"""Sign of any command without a frame: a name before an argument, or a quote, within which escapes
-can spell every name. It counts anywhere, because a server may resume reading at any byte."""
+"""A pattern for any inline command: a name before an argument, or a quote, in which escapes can
+spell any name.
+
+It applies everywhere, because a server may resume reading at any byte.
+"""
 _CLAIM: Final = re.compile(rb"([*$]) *\+?0*([0-9]{1,20})")
-"""Number of words or bytes that a frame announces. Servers allocate for it before the data come."""
+"""A pattern for the count or length that a frame announces. Servers allocate for it in advance."""
 _READS: Final = (b"GET", b"LRANGE")
 _WORD_BYTES: Final = 64
 _CLIENT_BYTES: Final = 1 << 16
 
 
 def may_be_sent(data: bytes, commands: Sequence[Sequence[bytes]]) -> bool:
-    """Whether the bytes of a client, and the commands that they are, keep to both rules."""
+    """Return whether a client's bytes, and the commands parsed from them, obey both rules."""
     return _are_listed(commands) and not any(map(_spells, set(_LETTERS.findall(data))))
 
 
 def _are_listed(commands: Sequence[Sequence[bytes]]) -> bool:
-    """Whether each has a name of the list, or one that no server can have."""
+    """Return whether each command is in `KEYS` or has a name that no server could have."""
     return all(words[0].upper() in KEYS or not _NAME.fullmatch(words[0]) for words in commands)
 
 
 @functools.lru_cache(1024)
 def _spells(letters: bytes) -> bool:
-    """Whether a name that is never sent is somewhere in these letters."""
+    """Return whether a run of letters contains the name of a forbidden command."""
     upper = letters.upper()
     return any(name in upper for name in NEVER)
 
 
 def keys_of(commands: Sequence[Sequence[bytes]]) -> set[bytes]:
-    """The keys that the commands name."""
+    """Return the keys that the commands name."""
     return {key for words in commands for key in words[1:][KEYS.get(_name(words), _NONE)]}
 
 
@@ -77,8 +81,10 @@ def _name(words: Sequence[bytes]) -> bytes:
 
 
 def is_own(data: bytes, heard: Heard) -> bool:
-    """Whether the bytes suit a server that others use: no key but the farm's, however they are
-    read, and no guessing of passwords."""
+    """Return whether the bytes are safe for a user's server.
+
+    However a server parses them, they must name only fuzzfarm's keys and must not try a password.
+    """
     if heard.ragged or _LINE.search(data) or _INLINE.search(data):
         return False
     names = [_name(words) for words in heard.possible]
@@ -88,7 +94,7 @@ def is_own(data: bytes, heard: Heard) -> bool:
 
 
 def load_bytes(clients: Sequence[tuple[bytes, Heard]]) -> int | None:
-    """Return an upper estimate of the memory that a dialog takes, or None if that is too much."""
+    """Return an upper estimate of the memory that an input needs, or None if that is too much."""
     claims = [claim for data, _ in clients for claim in _CLAIM.findall(data)]
     claimed = sum(int(number) * (_WORD_BYTES if sign == b"*" else 1) for sign, number in claims)
     reads = sum(_name(words) in _READS for _, heard in clients for words in heard.possible)

@@ -1,7 +1,7 @@
-"""What a server makes of a client's bytes: whole commands, and where it loses the thread.
+"""Predicts how a server parses a client's bytes: the complete commands, and where parsing fails.
 
-Servers differ in how they take what is malformed. So only commands before it must be answered; what
-a server might still run from there on is listed apart.
+Servers differ in how they handle malformed input, so only the commands before it must be answered.
+Commands that a server might still find after that point are listed separately.
 """
 
 from __future__ import annotations
@@ -14,45 +14,47 @@ from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.kv.wire import PASSWORD
 
 WHOLE, PARTIAL, LOST = range(3)
-"""How bytes end: behind a frame, within one, or behind something malformed."""
+"""The ways in which a stream can end: after a frame, within a frame, or after malformed input."""
 MOST_WORDS: Final = 1024 * 1024
-"""Number of words that every server takes."""
+"""The number of words in a command that every server accepts."""
 MOST_BYTES: Final = 512 << 20
-"""Length of a word that every server takes."""
+"""The size of a word, in bytes, that every server accepts."""
 LEAST: Final = -(1 << 63)
-"""Least number of words that servers can read; one below 0 makes an empty frame."""
+"""The lowest element count that servers can parse. A negative count makes an empty frame."""
 STRANGERS_WORDS: Final = 10
-"""Number of words that every server takes from a client that has not said the password."""
+"""The number of words that every server accepts from an unauthenticated client."""
 STRANGERS_BYTES: Final = 16384
-"""Length of a word, in bytes, that every server takes from such a client."""
+"""The size of a word, in bytes, that every server accepts from an unauthenticated client."""
 LOGINS: Final = ((b"AUTH", PASSWORD), (b"AUTH", b"default", PASSWORD))
 LOGIN: Final = encode(LOGINS[0])
-"""Bytes that most dialogs begin with."""
+"""The encoded AUTH command with which most inputs begin."""
 _NUMBER: Final = re.compile(rb"(0|-?[1-9][0-9]{0,18})\r\n")
 _BEGUN: Final = re.compile(rb"-?[0-9]{0,19}\r?")
 _LAX: Final = rb" *\+?0*([0-9]{1,19}) *(?:\r.|\n)"
-"""A number and the end of its line, as some server takes them: Redis skips any byte behind CR."""
+"""A number and its line end as a lenient server parses them. Redis skips any byte after CR."""
 _LAX_COUNT: Final = re.compile(rb"\*" + _LAX, re.DOTALL)
 _LAX_LENGTH: Final = re.compile(rb"\$" + _LAX, re.DOTALL)
 
 
 @dataclasses.dataclass(slots=True)
 class Heard:
-    """What a server has heard on one connection."""
+    """The result of parsing all bytes that a client sent on one connection."""
 
     commands: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
     empty: int = 0
-    """Frames without a word: some servers answer them, others do not."""
+    """The number of empty frames, which only some servers answer."""
     end: int = WHOLE
     known: bool = False
-    """Whether the client has said the password."""
+    """Whether the client has authenticated."""
     ragged: bool = False
-    """Whether a word is longer than its frame says: some servers take what fits, and run it."""
+    """Whether a word is longer than its declared length. Some servers truncate it and run it."""
     borders: set[int] = dataclasses.field(default_factory=set)
-    """Numbers of bytes behind which a frame ends."""
+    """The offsets of the boundaries between frames."""
     unframed: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
-    """Commands that a server might find in what is malformed and behind it. Redis takes a line that
-    is no frame for a command, and goes on with the next frame."""
+    """The commands that a server might find in or after malformed input.
+
+    Redis treats a line that is not a frame as an inline command, and continues with the next frame.
+    """
 
     @property
     def possible(self) -> list[tuple[bytes, ...]]:
@@ -61,7 +63,7 @@ class Heard:
 
 
 def read(data: bytes, known: bool = False) -> Heard:
-    """The commands in all that a client sent. `known`: it had said the password before."""
+    """Parse all bytes that a client sent. `known` is true if it was already authenticated."""
     heard = _frames(data, known)
     if heard.end == LOST:
         begins = _LAX_COUNT.finditer(data, max(heard.borders))
@@ -70,7 +72,7 @@ def read(data: bytes, known: bool = False) -> Heard:
 
 
 def _lax_words(data: bytes, begin: re.Match[bytes]) -> tuple[bytes, ...]:
-    """Words of a frame for a server that does not look at line ends; none if some are missing."""
+    """Parse a frame as a server that ignores line ends would. Return () if it is incomplete."""
     words, at = [], begin.end()
     for _ in range(int(begin[1])):
         length = _LAX_LENGTH.match(data, at)
@@ -88,7 +90,7 @@ def _frames(data: bytes, known: bool) -> Heard:
     while at < len(data):
         heard.borders.add(at)
         if data[at] != 42:  # *
-            heard.end = LOST  # a command without a frame, or none at all
+            heard.end = LOST  # an inline command, or garbage
             return heard
         count, at = _number(data, at + 1)
         most = MOST_WORDS if heard.known else STRANGERS_WORDS
@@ -110,7 +112,7 @@ def _frames(data: bytes, known: bool) -> Heard:
 
 
 _MORE, _NEVER, _RAGGED = -1, -2, -3
-"""In place of where something ends: further on, nowhere, or elsewhere than its frame says."""
+"""Special end offsets: the data is incomplete, is invalid, or overruns its declared length."""
 
 
 def _words(data: bytes, at: int, count: int, most: int) -> tuple[tuple[bytes, ...], int]:
@@ -134,7 +136,8 @@ def _words(data: bytes, at: int, count: int, most: int) -> tuple[tuple[bytes, ..
 
 
 def _number(data: bytes, at: int) -> tuple[int, int]:
-    """A number and where its line ends."""
+    """Return the number at `at` and the end of its line, which is `_MORE` or `_NEVER` on
+    failure."""
     found = _NUMBER.match(data, at)
     if found is not None:
         return int(found[1]), found.end()

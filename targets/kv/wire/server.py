@@ -1,6 +1,6 @@
-"""The server under attack, and its connections: kept where all is in step, watched meanwhile.
+"""Monitors the server of the `wire` check, and reuses the connections that are still in sync.
 
-A private server has a password, so that clients who have not said it can be played as well.
+A private server has a password, so that unauthenticated clients can be tested too.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S,
 from fuzzfarm.targets.toolkit.world.process import StartError
 
 PROTECTED: Final = ((b"CONFIG", b"SET", b"requirepass", PASSWORD),)
-"""Settings of a private server of Redis's family, beside its usual ones."""
+"""The additional setting that gives a private Redis or Valkey server its password."""
 READ_BYTES: Final = 1 << 16
 MOST_KEPT: Final = 8
-"""Connections that wait for another dialog."""
+"""The maximum number of idle connections that are kept for later inputs."""
 
 
 class Watched(Talk):
-    """A connection to a private server, which is looked after as long as no answer comes.
+    """A connection to a private server that monitors the server's process while it awaits a reply.
 
-    Its time limits are the kernel's: those of Python cost a system call for each message.
+    It uses kernel socket timeouts, because Python's timeouts cost a system call per message.
     """
 
     def __init__(self, port: int, patience: Patience, *, slow: bool) -> None:
-        """`slow`: the server sends each reply by itself, and waits until the last has arrived."""
+        """Connect to `port`. Set `slow` for a server that waits for an ACK after each reply."""
         super().__init__((HOST, port))
         self._patience = patience
         self._slow = slow
@@ -57,7 +57,7 @@ class Watched(Talk):
         return made
 
     def send(self, data: bytes) -> None:
-        """Send bytes. Closed when the server is gone, Hung when it takes nothing more."""
+        """Send bytes. Raise Closed if the server is gone, and Hung if it has stopped reading."""
         try:
             self._socket.sendall(data)
         except BlockingIOError:
@@ -66,7 +66,7 @@ class Watched(Talk):
             raise Closed(str(error)) from None
 
     def more(self) -> None:
-        """Wait for more bytes. Closed; Hung says what is wrong with the server."""
+        """Wait for more bytes. Raise Closed, or Hung with a description of the server's state."""
         self._patience.begin()
         while True:
             try:
@@ -86,20 +86,20 @@ class Watched(Talk):
 
 @dataclasses.dataclass(slots=True)
 class _Running:
-    """What belongs to one life of the server."""
+    """The connections to the server since it was last started."""
 
     control: Talk
-    """A connection that no dialog uses."""
+    """The control connection, which inputs do not use."""
     connect: Callable[[], Talk]
     kept: list[Talk]
-    """Connections in step whose client has said the password."""
+    """The idle connections that are authenticated and in sync."""
 
 
 class Attacked:
-    """The server of a subject, started when needed, and again when it died."""
+    """The server under test. A private server is started on first use and again after a crash."""
 
     def __init__(self, pair: Pair) -> None:
-        """MissingError when the subject has no network."""
+        """Choose the subject's TCP server. Raise MissingError if it has none."""
         server = pair.networked
         if isinstance(server, Private):
             if pair.configured is not None:
@@ -117,7 +117,7 @@ class Attacked:
 
     @property
     def is_shared(self) -> bool:
-        """Whether it is the user's: others use it, and it is not started again."""
+        """Whether this is a user's server, which has other clients and is never restarted."""
         return isinstance(self._server, Shared)
 
     @property
@@ -127,11 +127,11 @@ class Attacked:
 
     @property
     def pid(self) -> int | None:
-        """Id of a private server's process; None when it has none of its own."""
+        """The process ID of a private server, or None if the server has no such process."""
         return self._server.pid if isinstance(self._server, Private) else None
 
     def begin(self) -> None:
-        """Have it run. Raise ServerGoneError if it is the user's and does not."""
+        """Ensure that the server is running. Raise ServerGoneError if a user's server is not."""
         if self._pid != os.getpid():  # connections belong to the process that opened them
             self._pid, self._running = os.getpid(), None
         if self._running is not None:
@@ -150,39 +150,44 @@ class Attacked:
             raise liveness.gone(name, error, self.shared.last_input) from None
 
     def open(self, *, known: bool) -> tuple[Talk, bytes]:
-        """A connection, and what its client has to say first if it is to be `known`: the password,
-        unless that was said before."""
+        """Return a connection, and the login that must be sent first to make the client `known`.
+
+        The login is empty if the connection is already authenticated or does not need to be.
+        """
         if known and self._now.kept:
             return self._now.kept.pop(), b""
         return self._now.connect(), LOGIN if known and not self.is_shared else b""
 
     def keep(self, talk: Talk) -> None:
-        """Take back a connection that is in step."""
+        """Keep a connection that is in sync for reuse, or close it if enough are kept."""
         if len(self._now.kept) < MOST_KEPT:
             self._now.kept.append(talk)
         else:
             talk.close()
 
     def mark(self) -> bytes:
-        """A text that no reply has but that to its own PING."""
+        """Return a unique text by which the reply to one PING can be recognized."""
         self._marks += 1
         return b"#%d#" % self._marks
 
     def ask_for(self, mark: bytes, without: Iterable[bytes] = ()) -> None:
-        """Send a PING on a connection of its own, and delete keys before it."""
+        """Delete the keys in `without`, and then send a PING, both on the control connection."""
         keys = tuple(without)
         data = encode((b"DEL", *keys)) if keys else b""
         self._now.control.send(data + self.marker.request(mark))
 
     def wait_for(self, mark: bytes) -> None:
-        """Read up to the reply to that PING. Closed, Hung or Malformed."""
+        """Read up to the reply to the PING with this mark, or raise Closed, Hung or Malformed."""
         for _ in range(2):
             if self._now.control.read() == mark:
                 return
         raise Malformed("a PING was answered with something else")
 
     def lost(self, error: Exception) -> Exception:
-        """What became of the server when a connection was lost; the next dialog has another one."""
+        """Return the exception that describes why a connection was lost.
+
+        A private server is stopped, so that the next input starts a new one.
+        """
         self._running = None
         server = self._server
         if isinstance(server, Shared):
@@ -198,7 +203,7 @@ class Attacked:
         return loss(what, code, said)
 
     def stop(self) -> None:
-        """End a private server, and all connections."""
+        """Close all connections, and stop the server if it is private."""
         self._running = None
         if isinstance(self._server, Private):
             self._server.stop()
@@ -228,12 +233,12 @@ class Attacked:
 
 
 def _timeval(seconds: float) -> bytes:
-    """Seconds as the kernel reads them."""
+    """Encode seconds as a `struct timeval`."""
     return struct.pack("@ll", int(seconds), int(seconds % 1 * 1_000_000))
 
 
 def _answers(server: Private) -> bool:
-    """Whether it answers on a new connection; one that dies may still take it."""
+    """Return whether the server answers a PING. A dying server may still accept connections."""
     try:
         talk = server.connect()
         talk.ask(b"PING")

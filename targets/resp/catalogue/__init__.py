@@ -1,4 +1,4 @@
-"""Replies to each command, as a server may say them: the grammar of the check `replies`."""
+"""Generators of valid server replies for each Redis command, used by the `replies` check."""
 
 from __future__ import annotations
 
@@ -23,4 +23,4 @@ CATALOGUE: Final[Mapping[bytes, Command]] = {
     **TABLES,
     **MOVABLE,
 }
-"""Name of a command, with the form of its reply where it has several → how to make a reply."""
+"""The reply generator for each command name. A suffix distinguishes variants of one command."""

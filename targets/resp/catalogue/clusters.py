@@ -1,4 +1,4 @@
-"""Replies about clusters and of sentinels."""
+"""Reply generators for the CLUSTER and SENTINEL commands."""
 
 from __future__ import annotations
 
@@ -29,12 +29,15 @@ def _identity(draw: Draw) -> bytes:
 
 
 def _node(draw: Draw, at: int) -> tuple[bytes, list[object]]:
-    """A line about a node, and what of it must be in the value; `at` makes its address its own."""
+    """Generate one line of CLUSTER NODES, and the fields that the parsed value must contain.
+
+    The index `at` makes the node's address unique.
+    """
     identity, address = _identity(draw), b"%b:%d" % (draw.choice(HOSTS), 30000 + at)
-    bus = draw.choice((b"", b"@%d" % (40000 + at)))  # since 4.0
+    bus = draw.choice((b"", b"@%d" % (40000 + at)))  # since Redis 4.0
     host = b""
     if bus and draw.chance(0.5):
-        host = draw.choice((b",", b",node.example"))  # since 7.0
+        host = draw.choice((b",", b",node.example"))  # since Redis 7.0
         if draw.chance(0.5):
             host += b",shard-id=" + _identity(draw)
     flags = draw.choice((b"myself,master", b"master", b"slave", b"master,fail?", b"handshake"))
@@ -105,7 +108,10 @@ def _keys_in_slot(draw: Draw) -> Exchange:
 
 
 def _instance(draw: Draw, called: bytes) -> tuple[Frame, list[object]]:
-    """What a sentinel says of a server: texts all of it."""
+    """Generate a sentinel's description of a server, and the fields that the value must contain.
+
+    A sentinel sends every field as a string.
+    """
     flags = [draw.choice(ROLES), *(word for word in STATES if draw.chance(0.2))]
     quorum, port = draw.integer(1, 9), draw.integer(1, 65535)
     said: list[tuple[bytes, Frame]] = [

@@ -1,4 +1,4 @@
-"""One command with a reply that a server may give it, in both protocols, and what must come out."""
+"""The `Exchange` record that reply generators return, and helpers for generating replies."""
 
 from __future__ import annotations
 
@@ -42,112 +42,122 @@ SCORES: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Exchange:
-    """What is asked, what a server says, and what its Python value must hold."""
+    """A client call, the server's reply to it, and the requirements for the returned value."""
 
     method: str
-    """Of the client, e.g. `xinfo_stream`."""
+    """The name of the client method to call, such as `xinfo_stream`."""
     reply: Frame
-    """As RESP3 says it."""
+    """The reply in its RESP3 form."""
     arguments: tuple[Any, ...] = ()
     options: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     older: Frame | None = None
-    """As RESP2 says it; None: the same with the types of RESP3 left out."""
+    """The reply in its RESP2 form, or None to derive it from `reply` with the function `older`."""
     kept: tuple[object, ...] | None = None
-    """Texts and numbers that the value holds, as often as they are here; None: all of the reply."""
+    """The strings and numbers that the returned value must contain, at least as often as they are
+    listed.
+
+    None means every string and number in the reply.
+    """
     kinds: tuple[type, ...] = ()
-    """What the value is one of, where nothing else is documented; empty: not stated."""
+    """The documented types of the returned value. If empty, the type is not checked."""
     size: int | None = None
-    """Entries of the value; None: not stated."""
+    """The expected length of the returned value, or None if the length is not checked."""
     more: tuple[Frame, ...] = ()
-    """Replies to further questions that `read` leads to."""
+    """The replies to any further commands that `read` makes the client send."""
     decodes: bool = True
-    """`decode_responses` decodes it; False: it is handed over as bytes by design."""
+    """Whether `decode_responses` applies. False if the client returns bytes by design."""
     needs: str = ""
-    """`module:object.attribute` of the release, without which there is nothing to read."""
+    """A `module:object.attribute` that the installed redis-py must have, or the input is
+    skipped."""
     read: Callable[[Any], Any] | None = None
-    """What is done with the client instead of calling `method`: for parsers that ask it."""
+    """A function that is called with the client instead of `method`, to test the command
+    parsers."""
 
 
 Command = Callable[[Draw], Exchange]
 
 
 def name(draw: Draw) -> bytes:
-    """A key, a member, a field: any bytes."""
+    """Generate arbitrary bytes for use as a key, member or field name."""
     return draw.choice(WORDS) if draw.chance(0.8) else draw.binary(0, 6)
 
 
 def plain(draw: Draw) -> bytes:
-    """A word that a server puts into a text: neither blanks nor signs that the text uses."""
+    """Generate a word that is safe inside a text reply, without whitespace or field separators."""
     return draw.choice(PLAIN)
 
 
 def number(draw: Draw) -> int:
-    """An integer of 64 bits."""
+    """Generate a signed 64-bit integer."""
     return draw.choice(NUMBERS) if draw.chance(0.7) else draw.integer(-(2**40), 2**40)
 
 
 def count(draw: Draw) -> int:
-    """A length, a number of things: not negative."""
+    """Generate a non-negative integer for use as a length or count."""
     return abs(draw.choice(NUMBERS[:9]))
 
 
 def score(draw: Draw) -> float:
-    """A score of a sorted set, never NaN."""
+    """Generate a sorted-set score, which is never NaN."""
     return draw.choice(SCORES) if draw.chance(0.7) else draw.integer(-4000, 4000) / 8
 
 
 def some(draw: Draw, make: Callable[[Draw], Frame], most: int = 3) -> tuple[Frame, ...]:
-    """Up to `most` frames, often few."""
+    """Generate up to `most` frames by calling `make`."""
     return tuple(make(draw) for _ in range(draw.integer(0, most)))
 
 
 def names(draw: Draw, most: int = 3) -> tuple[bytes, ...]:
-    """Names that differ from each other."""
+    """Generate up to `most` distinct names."""
     return distinct(name(draw) for _ in range(draw.integer(0, most)))
 
 
 def distinct(made: Iterable[bytes]) -> tuple[bytes, ...]:
-    """`made` without what is repeated."""
+    """Return the items of `made` in order, without duplicates."""
     return tuple(dict.fromkeys(made))
 
 
 def bulk(draw: Draw) -> Frame:
-    """Any bytes as a reply."""
+    """Generate a bulk string with arbitrary bytes."""
     return Bulk(name(draw))
 
 
 def maybe(draw: Draw, frame: Frame) -> Frame:
-    """`frame`, or sometimes null."""
+    """Return `frame`, or null in one case out of five."""
     return NULL if draw.chance(0.2) else frame
 
 
 def texts(*words: bytes) -> Array:
-    """An array of bulks."""
+    """Return an array of bulk strings."""
     return Array(tuple(map(Bulk, words)))
 
 
 def table(entries: Iterable[tuple[bytes, Frame]]) -> Map:
-    """A map whose keys are bulks."""
+    """Return a map whose keys are bulk strings."""
     return Map(tuple((Bulk(key), value) for key, value in entries))
 
 
 def scored(draw: Draw, members: Iterable[bytes]) -> tuple[tuple[Frame, Frame], ...]:
-    """Each member with a score."""
+    """Pair each member with a generated score."""
     return tuple((Bulk(member), Double(score(draw))) for member in members)
 
 
 def pairs(entries: Iterable[tuple[Frame, Frame]]) -> Array:
-    """An array of arrays of two."""
+    """Return an array that holds each pair as an array of two elements."""
     return Array(tuple(Array(entry) for entry in entries))
 
 
 def flat(entries: Iterable[tuple[Frame, Frame]]) -> Array:
-    """An array of keys and values in turn."""
+    """Return a flat array in which keys and values alternate."""
     return Array(tuple(part for entry in entries for part in entry))
 
 
 def older(frame: Frame) -> Frame:
-    """`frame` as RESP2 says it: maps are flat, sets are arrays, doubles and texts are bulks."""
+    """Convert a RESP3 frame to its RESP2 form.
+
+    Maps become flat arrays, sets become arrays, booleans become integers, and doubles and verbatim
+    strings become bulk strings.
+    """
     match frame:
         case Map(entries):
             return Array(tuple(older(part) for entry in entries for part in entry))
@@ -164,7 +174,7 @@ def older(frame: Frame) -> Frame:
 
 
 def spelled(value: float) -> bytes:
-    """A double as servers write it since Redis 7.2: the fewest digits that tell it from others."""
+    """Format a double as Redis 7.2 and later do, with the fewest digits that identify it."""
     if not math.isfinite(value):
         return b"%g" % value
     if not value:
@@ -185,7 +195,7 @@ def spelled(value: float) -> bytes:
 
 
 def leaves(frame: Frame) -> list[object]:
-    """Every text and number of `frame`, keys of maps too."""
+    """Return every string and number in `frame`, including map keys."""
     found: list[object] = []
     waiting = [frame]
     while waiting:
@@ -198,6 +208,6 @@ def leaves(frame: Frame) -> list[object]:
                 found.append(text)
             case Integer(value) | Double(value) | Boolean(value):
                 found.append(value)
-            case _:  # nulls, and what only holds others
+            case _:  # nulls and aggregates have no value of their own
                 pass
     return found

@@ -1,7 +1,7 @@
-"""Commands whose keys have no fixed places: a client of a cluster has to find them to pick a node.
+"""Reply generators for commands with movable keys, whose positions depend on the arguments.
 
-COMMAND describes them by key specifications. A client may follow those or ask COMMAND GETKEYS, and
-has to come to the same keys either way.
+A cluster client must find the keys in order to choose a node. It may follow the key specifications
+in the reply to COMMAND or send COMMAND GETKEYS, and must find the same keys either way.
 """
 
 from __future__ import annotations
@@ -36,10 +36,10 @@ _STREAMS: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Form:
-    """A call with its command's arity, and where each search for keys begins and what it finds.
+    """A template for a call, with the command's arity and its key specifications.
 
-    In `call`, `{keys}` stands for `{count}` keys and `{ids}` for as many numbers; keys, and no
-    other words, begin with `k`.
+    Each entry of `searches` is a pair of `begin_search` and `find_keys`. In `call`, `{keys}` stands
+    for `{count}` keys and `{ids}` for as many numbers. Only keys begin with `k`.
     """
 
     call: str
@@ -47,12 +47,12 @@ class Form:
     searches: tuple[tuple[Frame, Frame], ...]
 
     def words(self, count: int) -> list[str]:
-        """The words of the call with so many keys."""
+        """Return the words of the call with `count` keys."""
         keys = " ".join(f"k{number}" for number in range(count))
         return self.call.format(count=count, keys=keys, ids="0 " * count).split()
 
     def entry(self, *, is_old: bool) -> Frame:
-        """The command as COMMAND tells it; servers before 7.0 have no specifications."""
+        """Return the entry in the reply to COMMAND. Before Redis 7.0 it has no specifications."""
         name, flags = self.call.split()[0].lower(), Set((Simple("movablekeys"),))
         fixed = Integer(int(self.searches[0] == (_FIRST, _ONE)))
         head = (Bulk(name.encode()), Integer(self.arity), flags, fixed, fixed, fixed, Set(()))

@@ -1,4 +1,4 @@
-"""Replies about the server, its clients, users, modules and functions."""
+"""Reply generators for commands about the server and its clients, users, modules and functions."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 
 FLAGS: Final = (b"readonly", b"fast", b"write", b"denyoom", b"movablekeys")
 CLIENT_NAMES: Final = (*PLAIN, b"", b"a=b", b"x=1,y=2", b"=")
-"""A client's name may hold any sign from ! to ~."""
+"""Client names to generate. Redis allows any ASCII character from `!` to `~` in a name."""
 ADDRESSES: Final = (
     *(b"127.0.0.1:50188", b"[::1]:50188", b"/tmp/redis.sock:0", b"/tmp/redis sock/redis.sock:0"),
     b"/tmp/a=b/redis.sock:0",
@@ -43,12 +43,12 @@ ADDRESSES: Final = (
 
 
 def text(data: bytes) -> Verbatim:
-    """A text as RESP3 says it."""
+    """Return `data` as a RESP3 verbatim string in the format `txt`."""
     return Verbatim(b"txt", data)
 
 
 def client_line(draw: Draw) -> tuple[bytes, tuple[bytes, ...]]:
-    """A line that says all of a client, and what its value must hold."""
+    """Generate one line of CLIENT LIST, and the fields that the parsed value must contain."""
     address, called = draw.choice(ADDRESSES), draw.choice(CLIENT_NAMES)
     said = [
         b"id=%d" % count(draw),
@@ -89,7 +89,7 @@ def _client(draw: Draw) -> Exchange:
 
 
 def _info_value(draw: Draw) -> tuple[bytes, tuple[object, ...]]:
-    """A value of INFO, and what of it must be in the value."""
+    """Generate the value of one INFO field, and the parts that the parsed value must contain."""
     way = draw.integer(0, 6)
     if way == 0:
         value = number(draw)
@@ -122,7 +122,7 @@ def _module_line(draw: Draw) -> tuple[bytes, tuple[object, ...]]:
 
 
 def _info(draw: Draw) -> Exchange:
-    """Sections of lines; keys as servers have them, each once, but for modules."""
+    """Generate a reply to INFO. Field names are realistic, and only `module` lines repeat."""
     keys = (
         *(b"redis_version", b"redis_git_sha1", b"executable", b"config_file", b"db0", b"slave0"),
         *(b"cmdstat_config|set", b"cmdstat_host:", b"errorstat_ERR", b"used_memory_human"),
@@ -154,11 +154,11 @@ def _slow_log(draw: Draw) -> Exchange:
         words = [draw.choice(decoded) for _ in range(draw.integer(1, 3))]
         numbers = [count(draw) for _ in range(3)]
         parts: list[Frame] = [Integer(value) for value in numbers]
-        if draw.chance(0.2):  # Redis Enterprise says how complex it was
+        if draw.chance(0.2):  # Redis Enterprise adds the complexity of the command
             parts.append(Bulk(b"N=%d" % draw.integer(0, 9)))
         parts.append(texts(*words))
         kept.extend([*numbers, b" ".join(words)])
-        if draw.chance(0.7):  # since 4.0
+        if draw.chance(0.7):  # since Redis 4.0
             address, called = draw.choice(ADDRESSES), draw.choice(CLIENT_NAMES)
             parts += [Bulk(address), Bulk(called)]
             kept.extend([address, called])
@@ -193,7 +193,10 @@ def _patterns(draw: Draw, sign: bytes) -> bytes:
 
 
 def _user(draw: Draw) -> Exchange:
-    """Key patterns are a list before 7.0, and one text since."""
+    """Generate a reply to ACL GETUSER.
+
+    Key patterns are a list before Redis 7.0, then one string.
+    """
     if draw.chance(0.15):
         return Exchange("acl_getuser", NULL, ("alice",))
     commands = b" ".join(
@@ -243,7 +246,7 @@ def _log(draw: Draw) -> Exchange:
             (b"age-seconds", Double(age)),
             (b"client-info", Bulk(line)),
         ]
-        if draw.chance(0.6):  # since 7.2
+        if draw.chance(0.6):  # since Redis 7.2
             said.append((b"entry-id", Integer(count(draw))))
             said.append((b"timestamp-created", Integer(count(draw))))
         return table(said)

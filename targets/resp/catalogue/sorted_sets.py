@@ -1,4 +1,4 @@
-"""Replies about sorted sets and about places: scores and coordinates, alone and in pairs."""
+"""Reply generators for sorted-set and geospatial commands."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Double, Frame, Integ
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 WHOLE: Final = (0.0, 1.0, -3.0, 2.0**53, 1.7732526297292595e18, 1e21)
-"""Scores that are whole numbers, the largest written with an exponent."""
+"""Scores that are whole numbers. The largest ones are written with an exponent."""
 UNCAST: Final = ("zdiff", "zinter")
-"""Methods that take no function to make numbers of scores."""
+"""The client methods that have no `score_cast_func` parameter."""
 
 
 def _range(method: str, *arguments: object) -> Command:
-    """A command that says members, with scores if it was asked to."""
+    """Return a generator for a command that replies with members, with scores if requested."""
 
     def build(draw: Draw) -> Exchange:
         members = names(draw)
@@ -58,7 +58,10 @@ def _random(draw: Draw) -> Exchange:
 
 
 def _pop(method: str) -> Command:
-    """Without a count RESP3 says one pair flat, with a count pairs."""
+    """Return a generator for ZPOPMIN or ZPOPMAX.
+
+    In RESP3 the reply is a list of pairs if a count is given, and one flat pair otherwise.
+    """
 
     def build(draw: Draw) -> Exchange:
         entries = scored(draw, names(draw))
@@ -111,7 +114,7 @@ def _scores(draw: Draw) -> Exchange:
 
 
 def _scan(draw: Draw) -> Exchange:
-    """The scores of a scan are texts in both protocols."""
+    """Generate a reply to ZSCAN, whose scores are strings in both protocol versions."""
     entries: list[tuple[Frame, Frame]] = []
     kept: list[object] = []
     for member in names(draw):
@@ -146,7 +149,10 @@ def _hashes(draw: Draw) -> Exchange:
 
 
 def _search(method: str, *arguments: object, **fixed: object) -> Command:
-    """Places with as much of distance, hash and coordinates as was asked for, in this order."""
+    """Return a generator for a geospatial search.
+
+    Each result has its distance, hash and coordinates, in that order, if the call requests them.
+    """
 
     def build(draw: Draw) -> Exchange:
         options: dict[str, object] = dict(fixed)

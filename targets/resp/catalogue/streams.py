@@ -1,4 +1,4 @@
-"""Replies about streams: entries, groups, consumers, and what is pending."""
+"""Reply generators for stream commands: entries, groups, consumers and pending entries."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ GROUP: Final = ("g", "c")
 
 
 def _identity(draw: Draw) -> bytes:
-    """A stream entry's name."""
+    """Generate the ID of a stream entry."""
     return b"%d-%d" % (draw.integer(0, 2**48), draw.integer(0, 3))
 
 
@@ -38,7 +38,7 @@ def _fields(draw: Draw) -> Array:
 
 
 def _entry(draw: Draw, gone: float = 0.0) -> Frame:
-    """An entry; where it was deleted since, its fields are null."""
+    """Generate a stream entry. With probability `gone` it is deleted, so its fields are null."""
     fields: Frame = NULL if draw.chance(gone) else _fields(draw)
     return Array((Bulk(_identity(draw)), fields))
 
@@ -52,7 +52,11 @@ def _range(method: str) -> Command:
 
 
 def _read(method: str, *arguments: object, gone: float) -> Command:
-    """Streams by name in RESP3, pairs of a name and entries in RESP2, null where time is up."""
+    """Return a generator for XREAD or XREADGROUP.
+
+    The reply maps stream names to entries in RESP3, and is a list of such pairs in RESP2. It is
+    null after a timeout.
+    """
 
     def build(draw: Draw) -> Exchange:
         if draw.chance(0.15):
@@ -67,7 +71,7 @@ def _read(method: str, *arguments: object, gone: float) -> Command:
 
 
 def _read_claimed(draw: Draw) -> Exchange:
-    """Since 8.4 entries that were claimed say for how long and how often they were delivered."""
+    """Generate a reply to XREADGROUP CLAIM (Redis 8.4), with idle times and delivery counts."""
 
     def claimed(draw: Draw) -> Frame:
         parts = (Bulk(_identity(draw)), _fields(draw), Integer(count(draw)), Integer(count(draw)))
@@ -88,14 +92,14 @@ def _claim(draw: Draw) -> Exchange:
     if draw.chance(0.3):
         reply = texts(*(_identity(draw) for _ in range(draw.integer(0, 3))))
         return Exchange("xclaim", reply, arguments, {"justid": True}, kinds=(list,))
-    # Before 7.0 an entry that was deleted since is null.
+    # Before Redis 7.0, the reply has a null for each entry that has been deleted.
     reply = Array(some(draw, lambda draw: maybe(draw, _entry(draw))))
     return Exchange("xclaim", reply, arguments, kinds=(list,))
 
 
 def _autoclaim(draw: Draw) -> Exchange:
     arguments = ("s", *GROUP, 10)
-    deleted = (texts(*names(draw)),) if draw.chance(0.6) else ()  # since 7.0
+    deleted = (texts(*names(draw)),) if draw.chance(0.6) else ()  # since Redis 7.0
     if draw.chance(0.3):
         claimed = texts(*(_identity(draw) for _ in range(draw.integer(0, 3))))
         reply = Array((Bulk(b"0-0"), claimed, *deleted))
@@ -131,7 +135,7 @@ def _consumer(draw: Draw) -> Frame:
         (b"idle", Integer(number(draw))),
     ]
     if draw.chance(0.5):
-        said.append((b"inactive", Integer(number(draw))))  # since 7.2
+        said.append((b"inactive", Integer(number(draw))))  # since Redis 7.2
     return table(said)
 
 
@@ -147,7 +151,7 @@ def _group(draw: Draw) -> Frame:
         (b"last-delivered-id", Bulk(_identity(draw))),
     ]
     if draw.chance(0.5):
-        said.append((b"entries-read", maybe(draw, Integer(count(draw)))))  # since 7.0
+        said.append((b"entries-read", maybe(draw, Integer(count(draw)))))  # since Redis 7.0
         said.append((b"lag", maybe(draw, Integer(count(draw)))))
     return table(said)
 
@@ -163,7 +167,7 @@ def _head(draw: Draw) -> list[tuple[bytes, Frame]]:
         (b"radix-tree-nodes", Integer(count(draw))),
         (b"last-generated-id", Bulk(_identity(draw))),
     ]
-    if draw.chance(0.5):  # since 7.0
+    if draw.chance(0.5):  # since Redis 7.0
         said.append((b"max-deleted-entry-id", Bulk(_identity(draw))))
         said.append((b"entries-added", Integer(count(draw))))
         said.append((b"recorded-first-entry-id", Bulk(_identity(draw))))
@@ -181,7 +185,7 @@ def _stream(draw: Draw) -> Exchange:
 
 
 def _stream_full(draw: Draw) -> Exchange:
-    """Groups, and consumers in them, with what is pending."""
+    """Generate a reply to XINFO STREAM FULL, with groups, consumers and their pending entries."""
 
     def consumer(draw: Draw) -> Frame:
         waiting = Array(some(draw, lambda draw: Array((Bulk(_identity(draw)), *_numbers(draw))), 2))

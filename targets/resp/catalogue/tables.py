@@ -1,4 +1,4 @@
-"""The reply of COMMAND, and what a client reads out of it: positions of keys, policies."""
+"""Reply generators for COMMAND, from which a client reads key positions and cluster policies."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def _simple(draw: Draw, words: tuple[str, ...], always: tuple[str, ...] = ()) ->
 
 
 def _positions(draw: Draw) -> tuple[int, int, int]:
-    """First and last key, and the step between keys; all 0: there are none."""
+    """Generate the first key position, last key position and step. All are 0 if there is no key."""
     way = draw.integer(0, 4)
     first = draw.integer(1, 2)
     if way == 0:
@@ -40,12 +40,12 @@ def _positions(draw: Draw) -> tuple[int, int, int]:
 def _entry(
     draw: Draw, called: bytes, positions: tuple[int, int, int], flags: tuple[str, ...] = ()
 ) -> Array:
-    """A command as the server tells it; older ones tell less."""
+    """Generate one entry of the reply to COMMAND. Entries of older servers have fewer fields."""
     parts: list[Frame] = [Bulk(called), Integer(draw.integer(-5, 5)), _simple(draw, FLAGS, flags)]
     parts += map(Integer, positions)
     age = 3 if b"|" in called else draw.integer(1, 2)
-    parts.append(_simple(draw, CATEGORIES))  # since 6.0, as RESP3 is
-    if age >= 2:  # since 7.0
+    parts.append(_simple(draw, CATEGORIES))  # since Redis 6.0, like RESP3
+    if age >= 2:  # since Redis 7.0
         tips = tuple(dict.fromkeys(draw.choice(TIPS) for _ in range(draw.integer(0, 2))))
         parts.append(texts(*tips))
         parts.append(Array(some(draw, _key_specification, 1)))
@@ -80,7 +80,7 @@ def _command(draw: Draw) -> Exchange:
 
 
 def _keys(draw: Draw) -> Exchange:
-    """The keys of a call are those between the positions that COMMAND says."""
+    """Generate a case in which the client must find a call's keys from the positions in COMMAND."""
     others = [word for word in _called(draw) if word != b"mset"]
     first, last, step = positions = _positions(draw)
     flags = ("movablekeys",) if draw.chance(0.2) else ()
@@ -107,7 +107,8 @@ def _keys(draw: Draw) -> Exchange:
 
 
 def _keys_of_others(draw: Draw) -> Exchange:
-    """Keys that COMMAND tells of a part of a command, and channels, which it does not tell."""
+    """Generate a case for the keys of a subcommand, or for channels, which COMMAND does not
+    list."""
     words, keys = draw.choice(
         (
             (["MEMORY USAGE", "k"], ["k"]),
@@ -142,7 +143,7 @@ def _keys_of_others(draw: Draw) -> Exchange:
 
 
 def read_keys(client: Any, words: list[str]) -> Any:
-    """The keys that redis-py finds among the words of a call; awaitable for an asyncio client."""
+    """Return the keys that redis-py finds in a call, or an awaitable for an asyncio client."""
     parsers = importlib.import_module("redis._parsers.commands")
     if not _asynchronous(client):
         return parsers.CommandsParser(client).get_keys(client, *words)
@@ -156,7 +157,8 @@ def read_keys(client: Any, words: list[str]) -> Any:
 
 
 def _policies(draw: Draw) -> Exchange:
-    """Which nodes of a cluster a command is for, and how their replies are made one."""
+    """Generate a case for cluster policies: which nodes get a command, and how replies are
+    merged."""
     called = _called(draw)
     reply = Array(tuple(_entry(draw, word, _positions(draw)) for word in called))
     kept = tuple(word.rpartition(b".")[2] for word in called)

@@ -1,4 +1,4 @@
-"""Replies about keys, strings, hashes, lists and sets."""
+"""Reply generators for commands on keys, strings, hashes, lists and sets."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ OK: Final = Simple("OK")
 
 
 def _flag(method: str, *arguments: object) -> Command:
-    """A command that says 1 or 0, which is True or False."""
+    """Return a generator for a command whose reply 1 or 0 must become True or False."""
 
     def build(draw: Draw) -> Exchange:
         said = draw.chance(0.5)
@@ -39,39 +39,39 @@ def _flag(method: str, *arguments: object) -> Command:
 
 
 def _done(method: str, *arguments: object) -> Command:
-    """A command that says OK, which is True."""
+    """Return a generator for a command whose reply OK must become True."""
     return lambda _draw: Exchange(method, OK, arguments, kept=(True,), kinds=(bool,))
 
 
 def _number(method: str, *arguments: object) -> Command:
-    """A command that says a number."""
+    """Return a generator for a command that replies with an integer."""
     return lambda draw: Exchange(method, Integer(number(draw)), arguments, kinds=(int,))
 
 
 def _value(method: str, *arguments: object) -> Command:
-    """A command that says a value, or null."""
+    """Return a generator for a command that replies with a bulk string or null."""
     return lambda draw: Exchange(method, maybe(draw, bulk(draw)), arguments)
 
 
 def _list(method: str, *arguments: object, most: int = 3) -> Command:
-    """A command that says a list of values."""
+    """Return a generator for a command that replies with a list of bulk strings."""
     return lambda draw: Exchange(method, Array(some(draw, bulk, most)), arguments, kinds=(list,))
 
 
 def _gaps(method: str, *arguments: object) -> Command:
-    """A command that says a list of values with nulls among them."""
+    """Return a generator for a command that replies with a list of bulk strings and nulls."""
     return lambda draw: Exchange(
         method, Array(some(draw, lambda draw: maybe(draw, bulk(draw)))), arguments, kinds=(list,)
     )
 
 
 def _set(method: str, *arguments: object) -> Command:
-    """A command that says a set."""
+    """Return a generator for a command that replies with a set."""
     return lambda draw: Exchange(method, Set(tuple(map(Bulk, names(draw)))), arguments)
 
 
 def _float(method: str, *arguments: object) -> Command:
-    """A command that says a number with a point as text."""
+    """Return a generator for a command that replies with a float in a bulk string."""
 
     def build(draw: Draw) -> Exchange:
         value = score(draw)
