@@ -14,7 +14,7 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",
-            summary="the farm's own server: strings and hashes with expiry, limits, tenants",
+            summary="fuzzfarm's own server, with strings, hashes, expiry, limits and tenants",
             instrument=tuple(
                 f"{ME}.reference.{name}"
                 for name in ("hashes", "keyspace", "store", "strings", "words")
@@ -23,7 +23,7 @@ TARGET = Target(
         ),
         "valkeylite": Subject(
             adapter=f"{ME}.subjects:valkeylite",
-            summary="Valkey, a server of its own for each worker",
+            summary="Valkey, started separately for each worker",
             package="valkeylite",
             requires=("valkeylite>=9",),
         ),
@@ -41,7 +41,7 @@ TARGET = Target(
         ),
         "fakeredis": Subject(
             adapter=f"{ME}.subjects:fakeredis",
-            summary="fakeredis, over its own TCP server where it has one",
+            summary="fakeredis, in-process and through its TCP server if it has one",
             package="fakeredis",
             instrument=("fakeredis",),
             requires=("fakeredis>=2", JUDGE),
@@ -56,12 +56,12 @@ TARGET = Target(
         ),
         "redis-server": Subject(
             adapter=f"{ME}.subjects:installed",
-            summary="the redis-server that the system has",
+            summary="the redis-server program on PATH",
             requires=("program:redis-server", JUDGE),
         ),
         "tcp": Subject(
             adapter=f"{ME}.subjects:at_address",
-            summary="a server that runs on this machine, in any language",
+            summary="your own server, running on this machine and written in any language",
             argument="HOST:PORT",
             requires=(JUDGE,),
             changes="writes and deletes keys that begin with fuzzfarm:",
@@ -70,7 +70,7 @@ TARGET = Target(
     checks={
         "agree": Fuzz(
             check=f"{ME}.agree:check",
-            summary="replies and what is left behind are those of the newest Valkey",
+            summary="replies and stored data match those of the newest Valkey",
             grammar=f"{ME}.author:GRAMMAR",
             dictionary=None,
             rarely_blurred=True,
@@ -80,36 +80,36 @@ TARGET = Target(
         ),
         "machine": Machine(
             machine=f"{ME}.machine.stores:machine",
-            summary="whatever was done before, each reply is what Redis documents",
+            summary="every reply matches a model of the documented behaviour of Redis",
         ),
         "concurrent": Property(
             strategy=f"{ME}.concurrent.plan:strategy",
             check=f"{ME}.concurrent.check:check",
-            summary="whatever several clients do at once, some order explains all replies",
+            summary="the replies to concurrent clients are linearizable",
             timeout_s=20.0,
         ),
         "wire": Wire(
             graph=f"{ME}.wire.graph:build",
             check=f"{ME}.wire.check:check",
-            summary="whatever bytes a client sends, all are answered, in step and in time",
+            summary="the server survives malformed bytes and answers each command once, in time",
             seeds="dialogs",
         ),
         "stress": Suite(
             check=f"{ME}.stress.scenarios:check",
             scenarios=("storm", "ends", "compression", "tenants", "memory"),
-            summary="100 clients and a million keys, ends on time, little memory, tenants apart",
+            summary="the server handles heavy load, expiry, compression, tenants and low memory",
             thresholds={
                 "storm": "every key is read back",
-                "ends": "gone at most 50 ms early, 200 ms late",
-                "compression": "every value comes back, byte for byte",
-                "tenants": "each reads its own keys, and no others",
-                "memory": "clean errors, old data stays",
+                "ends": "keys expire at most 50 ms early and 200 ms late",
+                "compression": "every value is read back unchanged",
+                "tenants": "each tenant can read only its own keys",
+                "memory": "writes fail with OOM, and stored data stays intact",
             },
         ),
         "settings": Property(
             strategy=f"{ME}.configured:strategy",
             check=f"{ME}.configured:check",
-            summary="a configuration is taken just when its schema takes it",
+            summary="the server accepts exactly the configurations that its schema allows",
             subjects=("reference",),
             weight=0.2,
         ),

@@ -26,9 +26,10 @@ from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Hung, Line, Refusal, Reply, encode
 from fuzzfarm.targets.kv.values import FEW
+from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.leftovers import cleaning
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.notes import note
 
 AGAIN: Final = 2
 """The number of replays in which a difference must repeat."""
@@ -54,10 +55,11 @@ CONTENTS: Final = {
 """The command that reads the whole value of a key, for each key type."""
 _LACKS: Final = (UNKNOWN, b"ERR unknown subcommand")
 _ANY_ORDER: Final = {b"hash": Terms(pairs=True), b"set": Terms(unordered=True)}
+_KEY_DIFFERS: Final = "it leaves a key behind that differs in"
 LOOKED: Final = ("whether it exists", "its type", "its time to live", "its length")
 
-Contents = tuple[str, str, str]
-"""A difference in stored data: the key's type, the kind of difference, and the details."""
+Contents = tuple[str, str, str, Reply, Reply]
+"""A difference in stored data: key type, kind of difference, details, actual and expected reply."""
 Found = tuple[str, str]
 """A difference at one step: the name of the command and the kind of difference."""
 SAME: Final[Found] = ("", "")
@@ -125,6 +127,10 @@ def _compare(
         steps, load_bytes = confine(steps, pair.judge)
         subject.admit(load_bytes, data)
         prefix = subject.prefix
+    note(
+        "sent over TCP" if subject is pair.networked else "sent in-process",
+        lambda: dialog.write(step.step if isinstance(step, Said) else step for step in steps),
+    )
     match = Match(steps, pair, subject, short, prefix)
     confirmed = repertoire.current().confirmed
     found = match.difference()
@@ -138,7 +144,7 @@ def _compare(
         confirmed[found[0]] += 1
         # The name becomes the crash ID, and it may quote a key from a malformed reply.
         name = found[0].replace(prefix.decode(), "") if prefix else found[0]
-        raise Violation(name, found[1])
+        raise violation(name, found[1], **match.replies)
 
 
 def _speakers(said: Sequence[Said]) -> int:
@@ -159,6 +165,8 @@ class Match:
     """The time that the last run of the sequence took on both servers together, in milliseconds."""
     is_named: bool = True
     """Whether the difference already has its final name, without a search for relevant options."""
+    replies: dict[str, object] = dataclasses.field(default_factory=dict)
+    """The `expected` and `actual` replies of the last difference, where it has them."""
     _choices: Sequence[Choice] = ()
     """The behaviour that is unspecified after each step. It is computed only after a difference."""
 
@@ -168,6 +176,7 @@ class Match:
         With `last`, the name also includes the responsible command and options, which take several
         more runs to find.
         """
+        self.replies = {}
         theirs, mine = self._play(self.steps)
         queues: dict[int, list[Said]] = {}
         for place, (said, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
@@ -184,7 +193,8 @@ class Match:
                     return self._deadly(what, last_words)
             manner = _manner(heard, right) if self.short else ""
             if manner:
-                return f"agree: {manner}", _told(said, heard, right)
+                self.replies = _replies(heard, right)
+                return f"agree: {manner}", _compared(said.step)
             found = self._of_step(said, heard, right, queue)
             options = repertoire.current().options(said.command).keys() & said.step.words
             for option in (b"", *options):
@@ -195,7 +205,8 @@ class Match:
             if found != SAME and (heard.trouble or not self._choice(place).covers(told)):
                 is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
                 self.is_named = bool(is_plain) or not culprits.has_options(said)
-                return self._name(said, place, found, last=last), _told(said, heard, right)
+                self.replies = _replies(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
+                return self._name(said, place, found, last=last), _compared(said.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
                 queue.append(said)
             elif name in ("EXEC", "DISCARD"):
@@ -279,7 +290,7 @@ class Match:
                 is_hlen = look == len(LOOKS) and b"hash" in right.looks[place - look : place]
                 if is_hlen and ENDED_FIELDS.excuses(self.steps):
                     continue
-                return name, f"it leaves a key behind that differs in {LOOKED[look]}"
+                return name, f"{_KEY_DIFFERS} {LOOKED[look]}"
         return SAME
 
     def _of_replies(self, said: Said, mine: Reply, theirs: Reply, queue: Sequence[Said]) -> Found:
@@ -325,7 +336,8 @@ class Match:
             command, found = first
             name = f"{command}: "
             repertoire.current().told[command] += 1
-        type_, what, details = found
+        type_, what, details, mine, theirs = found
+        self.replies = {"expected": theirs, "actual": mine}
         return f"agree: {name}it leaves a {type_} behind: {what}", details
 
     def _first_write(self) -> tuple[str, Contents] | None:
@@ -383,7 +395,8 @@ class Match:
                     continue
                 what = difference(mine, theirs, terms)
                 if what and not is_excused(question, mine, theirs, claimed=self._claimed):
-                    return type_.decode(), what, f"{name.decode()}: {_both(mine, theirs)}"
+                    shown = tuple(name if word == key else word for word in question)
+                    return type_.decode(), what, _compared(dialog.Send(shown)), mine, theirs
         return None
 
     def _of_the_next(self) -> Found | None:
@@ -413,10 +426,22 @@ def _manner(heard: Heard, right: Heard) -> str:
     return ""
 
 
-def _told(said: Said, heard: Heard, right: Heard) -> str:
-    shown = f"{dialog.line(said.step).decode('latin-1')}: {_both(heard.reply, right.reply)}"
-    return shown if heard.looks == right.looks else f"{shown}; {_both(heard.looks, right.looks)}"
+def _compared(step: Step) -> str:
+    """Return the detail of a finding: the command whose replies were compared."""
+    return f"compared with Valkey at `{dialog.line(step).decode('latin-1'):.200}`"
 
 
-def _both(mine: object, theirs: object) -> str:
-    return f"{str(mine)[:300]}, the judge has {str(theirs)[:300]}"
+def _replies(heard: Heard, right: Heard, *, of_keys: bool = False) -> dict[str, object]:
+    """Return the expected and actual reply, or with `of_keys` the state of the written keys."""
+    if of_keys:
+        return {"expected": _key_states(right), "actual": _key_states(heard)}
+    if heard.trouble:
+        return {"expected": right.reply}
+    return {"expected": right.reply, "actual": heard.reply}
+
+
+def _key_states(heard: Heard) -> list[dict[str, Reply]]:
+    """Label the replies with which each key was inspected after a write."""
+    labels = (*map(bytes.decode, LOOKS), "length")
+    starts = range(0, len(heard.looks), len(labels))
+    return [dict(zip(labels, heard.looks[start:], strict=False)) for start in starts]

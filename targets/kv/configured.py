@@ -43,7 +43,15 @@ def check(told: Any, _subject: object) -> None:
         if valid:
             raise Violation("settings: a valid configuration is refused", str(refused)) from None
         if "\n" in str(refused) or len(str(refused)) > 500:
-            raise Violation("settings: a refusal is more than a line", str(refused)[:300]) from None
+            raise Violation(
+                "settings: the error for an invalid configuration is not one short line",
+                str(refused)[:300],
+                key="settings: a refusal is more than a line",
+            ) from None
         return
     if not valid:
-        raise Violation("settings: a wrong configuration is taken", json.dumps(told)[:300])
+        raise Violation(
+            "settings: an invalid configuration is accepted",
+            json.dumps(told)[:300],
+            key="settings: a wrong configuration is taken",
+        )

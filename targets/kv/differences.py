@@ -162,33 +162,51 @@ def _ends_a_field(steps: Sequence[Step | Said]) -> bool:
 
 
 DECLARED: Final = (
-    Exemption("ranges in patterns", "bytes above 127 have a sign in C, or none", _is_signed),
-    Exemption("options with a NUL", "servers in C read them up to there, some of them", _is_cut),
-    Exemption("SCAN: its steps", "how many come at once depends on the form in memory", _cursor),
-    Exemption("streams: ages", "how long ago, and nodes of a tree, are no promises", _ages),
-    Exemption("older than 7.2", "options and limits came later, as the documents say", _is_older),
-    Exemption("consumers before 7.2", "only who got something became one", _made_consumers),
-    Exemption("BITCOUNT with a start alone", "new in Valkey 8", _is_start_alone),
+    Exemption("ranges in patterns", "bytes above 127 may be signed or unsigned in C", _is_signed),
+    Exemption("options with a NUL", "some servers read an option only up to a NUL byte", _is_cut),
     Exemption(
-        "XREAD from +", "the last entry since Redis 7.4, and nothing in Valkey", _is_last_entry
+        "SCAN: its steps",
+        "the number of results per call depends on the internal encoding",
+        _cursor,
+    ),
+    Exemption("streams: ages", "idle times and radix tree sizes are not specified", _ages),
+    Exemption(
+        "older than 7.2",
+        "the documentation lists these options and limits as later additions",
+        _is_older,
     ),
     Exemption(
-        "SCAN: options", "Valkey 8 and 9 added some, and refuse unknown types", _is_new_to_scans
+        "consumers before 7.2",
+        "a consumer was created only once it had received an entry",
+        _made_consumers,
+    ),
+    Exemption("BITCOUNT with a start alone", "this form is new in Valkey 8", _is_start_alone),
+    Exemption(
+        "XREAD from +",
+        "Redis 7.4 and later return the last entry, and Valkey returns nothing",
+        _is_last_entry,
+    ),
+    Exemption(
+        "SCAN: options", "Valkey 8 and 9 added options, and reject unknown types", _is_new_to_scans
     ),
 )
 """The deviations of single replies. Each predicate receives the command and both replies."""
 BY_LETTERS: Final = Exemption(
-    "ranges by letters", "documented as unspecified where scores differ", _have_scores
+    "ranges by letters",
+    "lexicographic ranges are documented as unspecified if scores differ",
+    _have_scores,
 )
 """The deviation of lexicographic ranges. Its predicate receives the key's members and scores."""
 COUNTED: Final = Exemption(
     "ENTRIESREAD above what was added",
-    "Valkey keeps the number, and Redis since 8.2 the highest that can be",
+    "Valkey keeps the given number, and Redis 8.2 and later cap it",
     _is_about_counters,
 )
 """The deviation of sequences that set ENTRIESREAD. Its predicate receives both replies."""
 ENDED_FIELDS: Final = Exemption(
-    "HLEN behind the end of a field", "it counts until the server has removed it", _ends_a_field
+    "HLEN behind the end of a field",
+    "HLEN counts an expired field until the server has removed it",
+    _ends_a_field,
 )
 """The deviation of HLEN after a field has expired. Its predicate receives all steps."""
 declare((*DECLARED, BY_LETTERS, COUNTED, ENDED_FIELDS))

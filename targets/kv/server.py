@@ -141,9 +141,11 @@ async def _reap(tenants: Tenants, pause_s: float) -> None:
 def main(arguments: Sequence[str]) -> int:
     """Run the server. Return exit code 0 after a signal, or 2 for an invalid configuration."""
     parser = argparse.ArgumentParser("fuzzfarm.targets.kv.server", description=__doc__)
-    parser.add_argument("config", help="a JSON file, or JSON: see configuration.py")
-    parser.add_argument("--port", type=int, help="instead of the configured one")
-    parser.add_argument("--fault", default="", help="plant this bug")
+    parser.add_argument("config", help="Read the configuration from this JSON file or JSON text.")
+    parser.add_argument(
+        "--port", type=int, help="Listen on this port instead of the configured one."
+    )
+    parser.add_argument("--fault", default="", help="Inject the bug with this name.")
     given = parser.parse_args(arguments)
     try:
         text = given.config

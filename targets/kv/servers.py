@@ -15,8 +15,8 @@ from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Refusal, Talk
+from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
 from fuzzfarm.targets.toolkit.world.process import KILLED, ServerProcess, StartError
 
@@ -46,9 +46,9 @@ SMALL: Final[Settings] = (
 """The settings of a subject. Its compact encodings are small, so short inputs outgrow them."""
 DYING_S: Final = 10.0
 """The wall-clock seconds to wait for a server to exit once it stops accepting connections."""
-LATE: Final = "dialogs given up: a server was late"
+LATE: Final = "inputs abandoned because a server replied too slowly"
 """The remark for an input without a verdict, because the machine was busy or suspended."""
-SLOW: Final = "a server did not reply within 5 s: see whether it hangs or the machine is overloaded"
+SLOW: Final = "a server did not reply within 5 s: check whether it hangs or the machine is busy"
 FORKED: Final = (7, 2, 4)
 """The Redis release from which Valkey was forked."""
 
@@ -126,7 +126,7 @@ class Private(Speakers):
                 nothing.remark()
                 self.stop()  # its replacement starts empty
                 return
-            raise Violation(f"kv: {self.name} {what or 'loses a connection'}", said) from None
+            raise violation(f"kv: {self.name} {what or 'loses a connection'}", said) from None
 
     def examine(self) -> tuple[str, str]:
         """Return how the server has failed, or "" if it is healthy, and its last output lines.
@@ -189,7 +189,7 @@ def watched(*servers: Server) -> Iterator[None]:
             for server in servers:
                 what, said = server.examine()
                 if what:
-                    raise Violation(f"kv: the server {what}", said) from None
+                    raise violation(f"kv: the server {what}", said) from None
             if isinstance(error, Hung):
                 raise Undecided(LATE, SLOW) from None
             raise

@@ -51,7 +51,7 @@ def heed(reply: Reply) -> None:
     if isinstance(reply, Refusal) and reply.kind in CONDITIONS:
         said = reply.decode("utf-8", "replace").partition(".")[0]
         reason = f"the server replied with {reply.kind}: see its log, and make it accept writes"
-        raise Undecided(f"dialogs given up, as the server says {said!r}", reason)
+        raise Undecided(f"inputs abandoned because the server replied {said!r}", reason)
 
 
 class _Heeding(Talk):
@@ -112,7 +112,7 @@ class Shared(Speakers):
                 "check the port, and turn TLS off"
             ) from None
         except Undecided as error:
-            raise FarmError(f"{address}: {error}; mend that first") from None
+            raise FarmError(f"{address}: {error}; fix the server's condition first") from None
         except (Closed, Hung) as error:
             raise FarmError(
                 f"no server answers at {address}: {str(error) or 'it closes the connection'}; "
@@ -228,7 +228,7 @@ class Shared(Speakers):
         reply = self._patiently(lambda: self.ask(b"DEL", *keys))
         if isinstance(reply, Refusal):
             self.hang_up_all()  # the next connection logs in again
-            raise Undecided(f"inputs given up, as DEL fails with {reply.kind}", REJECTS)
+            raise Undecided(f"inputs abandoned because DEL failed with {reply.kind}", REJECTS)
 
     def _patiently(self, attempt: Callable[[], T]) -> T:
         """Return the result of an exchange, also if the server has to restart first."""

@@ -12,18 +12,24 @@ PARSERS = (
 )
 
 FAULTS = {
-    "claimed-capacity": Fault("reserves as many slots as an array header claims", ("parse",)),
-    "deeper": Fault("parses one level of nesting too many", ("parse",)),
-    "recopy": Fault("copies the rest of its input for every element", ("parse",)),
-    "torn-line-end": Fault("misses a line end that two chunks share", ("chunks",)),
-    "one-null": Fault("takes only -1 for null, and refuses other negative lengths", ("parse",)),
-    "echo": Fault("repeats a bad integer in its error text as it came", ("parse",)),
-    "one-more": Fault("accepts an array of one element more than allowed", ("parse",)),
-    "strict-trailer": Fault("refuses a bulk that is not followed by a line end", ("parse",)),
+    "claimed-capacity": Fault(
+        "reserves memory for all elements that an array header announces", ("parse",)
+    ),
+    "deeper": Fault("accepts one more level of nesting than the limit", ("parse",)),
+    "recopy": Fault("copies the remaining input for every element", ("parse",)),
+    "torn-line-end": Fault("misses a CRLF that is split between two chunks", ("chunks",)),
+    "one-null": Fault(
+        "rejects negative lengths other than -1 instead of returning null", ("parse",)
+    ),
+    "echo": Fault("quotes an invalid integer in its error message without escaping it", ("parse",)),
+    "one-more": Fault("accepts an array with one more element than the limit", ("parse",)),
+    "strict-trailer": Fault("rejects a bulk string that is not followed by CRLF", ("parse",)),
     "wide-integers": Fault("accepts integers of more than 64 bits", ("parse",)),
-    "strict-text": Fault("fails on text that is not UTF-8", ("parse",)),
-    "late-frame": Fault("gives a frame only when the next chunk comes", ("chunks", "roundtrip")),
-    "lost-sign": Fault("forgets the sign of a negative integer", ("roundtrip", "parse")),
+    "strict-text": Fault("crashes on a simple string or error that is not valid UTF-8", ("parse",)),
+    "late-frame": Fault(
+        "returns a frame only when the next chunk arrives", ("chunks", "roundtrip")
+    ),
+    "lost-sign": Fault("drops the sign of a negative integer", ("roundtrip", "parse")),
 }
 """The bugs that can be injected into the reference parser. Each is a class in `faulty.py`."""
 
@@ -31,12 +37,12 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.resp.subjects:reference",
-            summary="the farm's own incremental parser, RESP2 and RESP3",
+            summary="fuzzfarm's own incremental parser for RESP2 and RESP3",
             instrument=("fuzzfarm.targets.resp.reference",),
         ),
         "redis-py": Subject(
             adapter="fuzzfarm.targets.resp.subjects:redis_py",
-            summary="the RESP2 parser of redis-py written in Python",
+            summary="the pure-Python RESP2 parser of redis-py",
             package="redis",
             # Before redis-py 5.0, the parser was in `redis.connection`.
             instrument=("redis._parsers", "redis.connection"),
@@ -44,21 +50,21 @@ TARGET = Target(
         ),
         "redis-py-resp3": Subject(
             adapter="fuzzfarm.targets.resp.subjects:redis_py_resp3",
-            summary="the RESP3 parser of redis-py written in Python",
+            summary="the pure-Python RESP3 parser of redis-py",
             package="redis",
             instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-async": Subject(
             adapter="fuzzfarm.targets.resp.wrapped:redis_py_async",
-            summary="the parsers of redis-py for asyncio, RESP2 and RESP3",
+            summary="the asyncio parsers of redis-py for RESP2 and RESP3",
             package="redis",
             instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-hiredis": Subject(
             adapter="fuzzfarm.targets.resp.wrapped:redis_py_hiredis",
-            summary="what redis-py puts around hiredis, without and with asyncio",
+            summary="redis-py's blocking and asyncio wrappers around hiredis",
             package="redis",
             instrument=("redis._parsers", "fuzzfarm.targets.resp.reference"),
             requires=("redis>=5", "hiredis>=3"),
@@ -66,7 +72,7 @@ TARGET = Target(
         ),
         "hiredis": Subject(
             adapter="fuzzfarm.targets.resp.subjects:hiredis",
-            summary="the C parser of hiredis, RESP2 and RESP3",
+            summary="hiredis, a C parser for RESP2 and RESP3",
             package="hiredis",
             # C code produces no coverage. The reference parser reads the same bytes (see
             # `Implementation.guide`), and its coverage guides the fuzzer.
@@ -75,7 +81,7 @@ TARGET = Target(
         ),
         "fakeredis": Subject(
             adapter="fuzzfarm.targets.resp.subjects:fakeredis",
-            summary="the command parser behind the TCP server of fakeredis",
+            summary="the command parser of fakeredis's TCP server",
             package="fakeredis",
             # Only the parsing modules are instrumented, because `kv` tests the commands.
             instrument=(
@@ -88,7 +94,7 @@ TARGET = Target(
         ),
         "redis-py-asyncio": Subject(
             adapter="fuzzfarm.targets.resp.asynchronous:redis_asyncio",
-            summary="the asyncio client of redis-py, whole",
+            summary="the complete asyncio client of redis-py",
             package="redis",
             instrument=("redis.asyncio.client", "redis.asyncio.connection"),
             requires=("redis>=4.2",),
@@ -96,7 +102,7 @@ TARGET = Target(
         ),
         "redis-py-clients": Subject(
             adapter="fuzzfarm.targets.resp.clients:Clients",
-            summary="the clients of redis-py, plain and asyncio, on its own parsers and on hiredis",
+            summary="redis-py's blocking and asyncio clients, with its Python parsers and hiredis",
             package="redis",
             # Before redis-py 5.0, the parser was in `redis.connection` and the response callbacks
             # were in `redis.client`.
@@ -110,7 +116,7 @@ TARGET = Target(
     checks={
         "parse": Fuzz(
             check="fuzzfarm.targets.resp.parse:check",
-            summary="only the documented error, exact limits, linear work and memory",
+            summary="only documented errors are raised, limits are exact, and costs are linear",
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
@@ -119,35 +125,35 @@ TARGET = Target(
         ),
         "chunks": Fuzz(
             check="fuzzfarm.targets.resp.chunks:check",
-            summary="any chunking gives the same frames and the same verdict",
+            summary="splitting a stream into chunks does not change its frames or errors",
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
         ),
         "roundtrip": Fuzz(
             check="fuzzfarm.targets.resp.roundtrip:check",
-            summary="what is encoded is read back the same",
+            summary="encoded frames are parsed back unchanged",
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
         ),
         "serve": Fuzz(
             check="fuzzfarm.targets.resp.serve:check",
-            summary="one well-formed reply to each command, and values come back as sent",
+            summary="the server sends one well-formed reply per command and returns values intact",
             grammar=GRAMMAR,
             subjects=("reference", "fakeredis"),
             max_size_bytes=MAX_SIZE_BYTES,
         ),
         "differential": Fuzz(
             check="fuzzfarm.targets.resp.differential:check",
-            summary="pairs of implementations read and refuse the same",
+            summary="two parsers return the same frames and reject the same input",
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
         ),
         "replies": Fuzz(
             check="fuzzfarm.targets.resp.replies:check",
-            summary="well-formed replies are read whole, and the same however they come",
+            summary="a well-formed reply gives the same complete value in every client mode",
             grammar="fuzzfarm.targets.resp.asked:GRAMMAR",
             subjects=("redis-py-clients",),
             seeds="replies",
@@ -157,7 +163,7 @@ TARGET = Target(
         ),
         "pubsub": Fuzz(
             check="fuzzfarm.targets.resp.pubsub:check",
-            summary="a subscriber gets its messages, and gets over a malformed one",
+            summary="a subscriber receives its messages and recovers from a malformed one",
             grammar=GRAMMAR,
             subjects=("redis-py",),
             max_size_bytes=MAX_SIZE_BYTES,
@@ -165,7 +171,7 @@ TARGET = Target(
         ),
         "cancel": Fuzz(
             check="fuzzfarm.targets.resp.cancel:check",
-            summary="a request that was given up never leaves its reply to the next one",
+            summary="the reply to a cancelled request never goes to the next request",
             subjects=("redis-py-asyncio",),
             seeds="cancel",
             dictionary=None,

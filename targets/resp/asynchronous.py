@@ -6,6 +6,7 @@ import importlib
 from typing import Any
 
 from fuzzfarm.targets.resp.cancel import AsyncClient
+from fuzzfarm.targets.toolkit.notes import note
 
 
 def redis_asyncio() -> AsyncClient:
@@ -22,6 +23,7 @@ def redis_asyncio() -> AsyncClient:
             options["max_connections"] = 1
         if way & 2:
             options["health_check_interval"] = 1
+        note("client options", options)
         return module.Redis(host=host, port=port, **options)
 
     async def echo(client: Any, values: list[bytes], pipelined: bool) -> list[bytes]:

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_STEPS: Final = 6
@@ -165,6 +166,7 @@ async def _given_up(
 ) -> None:
     """Send a request, and cancel it once the server has sent the given number of reply bytes."""
     values, pipelined, given = step
+    note(f"{_request(pipelined)} cancelled after up to {given} reply bytes", values)
     server.hold_at = given
     server.seen.clear()
     server.go_on.clear()
@@ -183,15 +185,22 @@ async def _given_up(
 async def _answered(
     subject: AsyncClient, client: Any, values: list[bytes], pipelined: bool
 ) -> None:
+    note(f"{_request(pipelined)} awaited", values)
     with contextlib.suppress(*subject.errors):
         replies = await asyncio.wait_for(subject.echo(client, values, pipelined), PATIENCE_S)
         _require_own(replies, values, pipelined)
+
+
+def _request(pipelined: bool) -> str:
+    return "pipeline of ECHO commands" if pipelined else "ECHO commands"
 
 
 def _require_own(replies: list[bytes], values: list[bytes], pipelined: bool) -> None:
     if replies != values:
         what = "a pipeline" if pipelined else "a command"
         raise Violation(
-            f"cancel: {what} gets the reply to what was given up",
-            f"{replies} for {values}",
+            f"cancel: {what} returns the reply to a cancelled request",
+            key=f"cancel: {what} gets the reply to what was given up",
+            expected=values,
+            actual=replies,
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import zlib
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ from fuzzfarm.targets.resp.differences import not_a_command
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.scan import is_broken, scan
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERY_BYTE_UP_TO = 256
@@ -19,6 +21,13 @@ Longer inputs would be too slow for parsers that restart the frame at every chun
 """
 MAX_CUTS = 24
 """The maximum number of cuts when an input is not fed byte by byte."""
+_WORDING = {
+    "verdict": "the parser's error",
+    "sequence of frames": "the parsed frames",
+    "of a broken stream": "a malformed stream",
+    "of a proper stream": "a valid stream",
+}
+"""The wording of each part of a crash key."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -31,22 +40,27 @@ def check(data: bytes, subject: Implementation) -> None:
     for variant in modes(subject, data):
         whole = run(variant, (data,))
         for name, cuts in cuttings(data):
+            note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
             cut = run(variant, split(data, cuts))
             problem = _difference(whole, cut, variant)
             if problem is not None:
-                about, detail = problem
+                about, expected, actual = problem
+                kind = _kind(data, variant)
                 raise Violation(
-                    f"chunks: the {about} depends on the chunks, {_kind(data, variant)}",
-                    f"cut {name}, at {cuts[:40]}: {detail}",
+                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[about]}",
+                    "the result for the unsplit stream is expected",
+                    key=f"chunks: the {about} depends on the chunks, {kind}",
+                    expected=expected,
+                    actual=actual,
                 )
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
     """Yield the name and the cut positions of each way to split `data`, deterministically."""
     if len(data) <= EVERY_BYTE_UP_TO:
-        yield "every byte", list(range(1, len(data)))
+        yield "after every byte", list(range(1, len(data)))
     yield "around line ends", _around_line_ends(data)
-    yield "anywhere", _anywhere(data)
+    yield "at random", _anywhere(data)
 
 
 def split(data: bytes, cuts: list[int]) -> list[bytes]:
@@ -78,18 +92,17 @@ def _anywhere(data: bytes) -> list[int]:
     return sorted(cuts)
 
 
-def _difference(whole: Outcome, cut: Outcome, subject: Implementation) -> tuple[str, str] | None:
+def _difference(
+    whole: Outcome, cut: Outcome, subject: Implementation
+) -> tuple[str, object, object] | None:
     """Return the aspect in which two outcomes differ and both values, or None if they agree."""
     same_text = not subject.states_reasons or whole.error == cut.error
     if (whole.error is None) != (cut.error is None) or not same_text:
-        return "verdict", f"{cut.error!r}, in one piece {whole.error!r}"
+        return "verdict", whole.error, cut.error
     left, right = view(whole.frames), view(cut.frames)
     if left == right:
         return None
-    return "sequence of frames", (
-        f"{len(cut.frames)} frames, in one piece {len(whole.frames)}; "
-        f"{str(right)[:200]} for {str(left)[:200]}"
-    )
+    return "sequence of frames", left, right
 
 
 def _kind(data: bytes, subject: Implementation) -> str:

@@ -50,6 +50,18 @@ class Way:
     pipelined: bool = False
     """Whether the command is sent as the only command of a transaction."""
 
+    def __str__(self) -> str:
+        """Return the configuration as a user of redis-py would write it."""
+        options = (
+            f"protocol={self.protocol}" if self.protocol else "",
+            "legacy_responses=False" if self.unified else "",
+            "decode_responses=True" if self.decode else "",
+        )
+        return (
+            f"{'asyncio.' * self.asynchronous}Redis({', '.join(filter(None, options))})"
+            f"{' with hiredis' * self.hiredis}{' in a transaction' * self.pipelined}"
+        )
+
 
 class _Server:
     """A mock server that completes the handshake and then answers with prepared replies."""

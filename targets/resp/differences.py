@@ -149,25 +149,25 @@ def _unhashable_key(token: Token) -> bool:
 DIFFERENCES: Final = (
     Difference(
         "types of RESP3",
-        "one of the two reads RESP2 only",
+        "one of the two parsers reads only RESP2",
         _any(lambda token: token.kind not in b"+-:$*"),
         when=lambda left, right: left.resp3 != right.resp3,
     ),
     Difference(
         "beyond the contract",
-        "neither follows the contract to the byte, so nothing is said on what it refuses",
+        "neither parser follows the contract exactly, so they may differ on input that it rejects",
         lambda unit: bool(unit.refusal),
         when=lambda left, right: left.limits is None and right.limits is None,
     ),
     Difference(
         "limits",
-        "limits of counts, lengths and depth are each implementation's own",
+        "each parser has its own limits for counts, lengths and nesting depth",
         _beyond_limits,
         of=REAL,
     ),
     Difference(
         "CR or LF inside a line",
-        "the RESP specification forbids them in lines; the contract passes them on",
+        "the RESP specification forbids CR and LF inside a line, but the contract accepts them",
         _any(
             lambda token: (
                 b"\n" in (text := _text(token))
@@ -178,37 +178,38 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "line read before its type",
-        "a client that blocks reads the whole line before it looks at the type byte",
+        "redis-py reads the whole line before it checks the type byte",
         _unfinished_bad_kind,
         of=REDIS,
     ),
     Difference(
         "errors of the connection are raised",
-        "documented at the place: replies that mean a lost connection are raised, not returned",
+        "redis-py's source documents that it raises connection errors instead of returning them",
         _any(_raised_error),
         of=REDIS | WRAPPED,
     ),
     Difference(
         "strict numbers",
-        "string2ll is documented to take only what prints back the same: no plus, no leading zero",
+        "hiredis documents that string2ll rejects a plus sign and leading zeros",
         _any(_odd_number),
         of=HIREDIS,
     ),
     Difference(
         "negative lengths",
-        "the RESP specification knows only -1; the contract takes any negative length as null",
+        "RESP defines only -1, but the contract reads any negative length as null",
         _any(lambda token: _is_negative(token) and token.line != b"-1"),
         of=HIREDIS,
     ),
     Difference(
         "negative lengths, read with and without asyncio",
-        "the RESP specification knows only -1, and redis-py does not say what it does with others",
+        "the RESP specification defines only -1, and redis-py does not document other values",
         _any(lambda token: _is_negative(token) and token.line != b"-1"),
         when=lambda left, right: {left.name, right.name} <= REDIS,
     ),
     Difference(
         "doubles as strtod reads them",
-        "sign, bare fraction, overflow and length follow strtod with a buffer of 326 bytes",
+        "hiredis uses strtod and a 326-byte buffer, which affects signs, bare fractions, "
+        "overflow and length",
         _any(
             lambda token: (
                 token.kind == 44
@@ -220,26 +221,26 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "keys whose text was replaced",
-        "the contract replaces what is not UTF-8 in a line, so two keys may look like one",
+        "the contract replaces invalid UTF-8 in a line, so two different keys may become equal",
         lambda unit: repeated_keys(unit) and any(map(_replaced_key, unit.tokens)),
         of=HIREDIS | REDIS3,
     ),
     Difference(
         "repeated keys lose their values",
-        "of equal keys, as 1, 1.0 and true are, the last wins; here the value may go to another",
+        "for equal keys such as 1, 1.0 and true, hiredis may assign the last value to another key",
         repeated_keys,
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "commands only",
-        "a server reads arrays of bulk strings from its clients, and nothing else",
+        "a server reads only arrays of bulk strings from its clients",
         not_a_command,
         of=FAKEREDIS,
     ),
     Difference(
         "no attributes",
-        "a server sends attributes only when asked to, and this client never asks",
+        "a server sends attributes only on request, and redis-py never requests them",
         _any(lambda token: token.kind == 124),
         of=REDIS3,
     ),
@@ -251,7 +252,7 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "push messages for the client itself",
-        "maintenance notices go to a handler of the client and no further",
+        "redis-py handles maintenance notices internally and does not return them",
         lambda unit: (
             unit.tokens[0].kind == 62
             and len(unit.tokens) > 1
@@ -264,21 +265,21 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "no bulk errors",
-        "it refuses the type `!`",
+        "hiredis rejects bulk errors, the type `!`",
         _any(lambda token: token.kind == 33),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "attributes are replies",
-        "it hands an attribute over as an element of its own",
+        "hiredis returns an attribute as a separate element",
         _any(lambda token: token.kind == 124),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "big numbers are not checked",
-        "it takes an empty one, refuses a plus, and keeps leading zeros",
+        "hiredis accepts an empty big number, rejects a plus sign and keeps leading zeros",
         _any(
             lambda token: (
                 token.kind == 40
@@ -291,20 +292,20 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "other booleans",
-        "it takes `#T`, `#F` and a NUL byte",
+        "hiredis accepts `#T`, `#F` and a NUL byte as booleans",
         _any(lambda token: token.kind == 35 and token.line in (b"T", b"F", b"\0")),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "keys that a dictionary cannot hold",
-        "refused by TypeError on purpose: that was the mending of a segmentation fault in 3.1.1",
+        "hiredis raises TypeError on purpose, which fixed a segmentation fault in 3.1.1",
         _any(_unhashable_key),
         of=HIREDIS,
     ),
     Difference(
         "null lengths of RESP2",
-        "it takes `$-1` and `*-1` for lengths and loses its place",
+        "redis-py's RESP3 parser reads `$-1` and `*-1` as lengths and gets out of sync",
         _any(_is_negative),
         defect=True,
         of=REDIS3,
@@ -343,8 +344,8 @@ def _claims_too_many(data: bytes) -> bool:
 
 CLAIMS: Final = Exemption(
     "claimed counts that only memory refuses",
-    "hiredis reserves memory for all elements that a line claims before one arrives: within the "
-    "contract's limit the resource oracle finds that; above it, what happens is a matter of the "
-    "machine's memory (MemoryError, SystemError, or with 3.2.0 a null pointer followed)",
+    "hiredis reserves memory for all elements that a header announces. Within the contract's "
+    "limit, the resource oracle reports that. Above it, the result depends on the machine's "
+    "memory: MemoryError, SystemError, or a null pointer dereference in 3.2.0",
     _claims_too_many,
 )

@@ -12,6 +12,7 @@ from fuzzfarm.targets.resp.differences import comparable, repeated_keys
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.scan import Unit, scan
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ADAPTERS: Final[dict[str, Callable[[], Implementation]]] = {
@@ -45,6 +46,8 @@ KINDS: Final = {
     **{35: "boolean", 40: "big number", 33: "bulk error", 61: "verbatim", 37: "map", 126: "set"},
     **{62: "push", 124: "attribute"},
 }
+_SUBJECT_DOES: Final = {"accepts": "accepts", "refuses": "rejects", "waits": "waits for more of"}
+_BASELINE_DOES: Final = {**_SUBJECT_DOES, "waits": "considers incomplete"}
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -82,6 +85,7 @@ def _compare(data: bytes, units: list[Unit], left: Implementation, right: Implem
         return
     if count < len(units):
         data = data[: units[count].start]
+        note(f"sent to {left.name} and {right.name}", data)
     ours = run(left, (data,))
     try:
         theirs = run(right, (data,))
@@ -103,16 +107,24 @@ def _require_equal(
         repeated = number < len(units) and repeated_keys(units[number])
         kinds = "in a map of equal keys" if repeated else f"{seen[at][0]} for {expected[at][0]}"
         raise Violation(
-            f"{pair}: another value: {kinds}",
-            f"{_short(seen[at])} for {_short(expected[at])}, item {at} of frame {number}",
+            f"differential: {left.name} returns a different value than {right.name}"
+            + (" for a map with duplicate keys" if repeated else ""),
+            f"item {at} of frame {number}",
+            key=f"{pair}: another value: {kinds}",
+            expected=expected[at],
+            actual=seen[at],
         )
     verdicts = (_verdict(ours, theirs), _verdict(theirs, ours))
     if verdicts[0] != verdicts[1]:
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]
+        cause = _cause(unit, ours, theirs)
         raise Violation(
-            f"{pair}: {verdicts[0]} where the other {verdicts[1]}: {_cause(unit, ours, theirs)}",
-            f"{ours.error!r} after {len(ours.frames)} frames, "
-            f"{theirs.error!r} after {len(theirs.frames)} frames",
+            f"differential: {left.name} {_SUBJECT_DOES[verdicts[0]]} a frame "
+            f"that {right.name} {_BASELINE_DOES[verdicts[1]]}",
+            cause,
+            key=f"{pair}: {verdicts[0]} where the other {verdicts[1]}: {cause}",
+            expected=theirs,
+            actual=ours,
         )
 
 
@@ -136,8 +148,3 @@ def _cause(unit: Unit, ours: Outcome, theirs: Outcome) -> str:
         if outcome.error is not None and len(outcome.frames) <= len(other.frames):
             return re.split(r"[:'\"\d]", outcome.error, maxsplit=1)[0].strip(" ,")
     return KINDS.get(unit.tokens[0].kind, "no type")
-
-
-def _short(item: tuple[str, object]) -> str:
-    text = repr(item)
-    return text if len(text) <= 120 else f"{text[:120]}…"

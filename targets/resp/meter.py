@@ -13,6 +13,7 @@ from typing import Final
 from fuzzfarm.targets.resp.implementation import Implementation, run
 from fuzzfarm.targets.resp.scan import Unit
 from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PUMPED_BYTES: Final = 8192
@@ -34,6 +35,11 @@ PEAK: Final = resource.Bound(fixed=512 * 1024, per_byte=256)
 Per input byte, the reference needs at most 20, and redis-py 133 for many empty errors. The fixed
 part is twice the size of 1024 reserved slots on each of 32 levels.
 """
+_EXCESS: Final = {
+    "work": "executes too many lines",
+    "bytes allocated": "allocates too many bytes",
+    "peak memory": "holds too many bytes at once",
+}
 
 
 def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
@@ -52,10 +58,12 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
             ("peak memory", use.peak_bytes, PEAK),
         ):
             if used > bound.at(received):
+                note("sent", b"".join(chunks))
                 raise Violation(
-                    f"resources: {what} not linear in the bytes received, {how}",
-                    f"{used} for {received} bytes in {len(chunks)} chunks; "
-                    f"allowed {bound.fixed} + {bound.per_byte} per byte",
+                    f"resources: the parser {_EXCESS[what]} for the size of the stream",
+                    f"{used:,} for {received:,} bytes in {len(chunks)} chunk(s), "
+                    f"but the limit is {bound.fixed:,} + {bound.per_byte} per byte",
+                    key=f"resources: {what} not linear in the bytes received, {how}",
                 )
 
 
@@ -70,8 +78,10 @@ def require_small(subject: Implementation, data: bytes) -> None:
     used = resource.peak(lambda: run(subject, (data,)))
     if used > PEAK.at(len(data)):
         raise Violation(
-            "resources: peak memory not linear in the bytes received, as sent",
-            f"{used} for {len(data)} bytes; allowed {PEAK.fixed} + {PEAK.per_byte} per byte",
+            f"resources: the parser {_EXCESS['peak memory']} for the size of the stream",
+            f"{used:,} for {len(data):,} bytes, "
+            f"but the limit is {PEAK.fixed:,} + {PEAK.per_byte} per byte",
+            key="resources: peak memory not linear in the bytes received, as sent",
         )
 
 

@@ -39,10 +39,16 @@ def _check(data: bytes, subject: Implementation) -> None:
 
 def _require_harmless(error: str) -> None:
     if "\r" in error or "\n" in error:
-        raise Violation("parse: the error text repeats a line end of the input", repr(error[:200]))
+        raise Violation(
+            "parse: the error message contains an unescaped CR or LF from the input",
+            repr(error[:200]),
+            key="parse: the error text repeats a line end of the input",
+        )
     if len(error) > MAX_ERROR_TEXT:
         raise Violation(
-            "parse: the error text repeats the input without bound", f"{len(error)} characters"
+            "parse: the error message quotes too much of the input",
+            f"{len(error)} characters, but the limit is {MAX_ERROR_TEXT}",
+            key="parse: the error text repeats the input without bound",
         )
 
 
@@ -53,16 +59,24 @@ def _require_verdict(subject: Implementation, outcome: Outcome, units: list[Unit
         complete -= 1
         refusal = units[-1].refusal
     if refusal and outcome.error is None:
-        raise Violation(f"parse: accepts what must be refused: {_reason(refusal)}", refusal)
+        raise Violation(
+            "parse: the parser accepts invalid input",
+            f"expected the error {refusal!r}",
+            key=f"parse: accepts what must be refused: {_reason(refusal)}",
+        )
     if outcome.error is not None and not refusal:
-        raise Violation("parse: refuses what must be accepted", outcome.error)
+        raise Violation(
+            "parse: the parser rejects valid input",
+            outcome.error,
+            key="parse: refuses what must be accepted",
+        )
     if len(outcome.frames) != complete:
         raise Violation(
-            "parse: wrong number of frames", f"{len(outcome.frames)}, expected {complete}"
+            "parse: wrong number of frames", expected=complete, actual=len(outcome.frames)
         )
     if refusal and subject.states_reasons and not str(outcome.error).startswith(refusal):
         raise Violation(
-            f"parse: wrong error text: {_reason(refusal)}", f"{outcome.error}, expected {refusal}"
+            f"parse: wrong error text: {_reason(refusal)}", expected=refusal, actual=outcome.error
         )
 
 

@@ -12,6 +12,7 @@ import socket
 from typing import Any, Final
 
 from fuzzfarm.targets.resp.frames import Array, Bulk, encode
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MOST_BYTES: Final = 200
@@ -30,10 +31,16 @@ def check(data: bytes, _subject: object) -> None:
     data = data[:MOST_BYTES]
     with contextlib.ExitStack() as stack:
         subscriber, server = _subscribed(stack)
-        server.sendall(encode(Array((Bulk(b"message"), Bulk(b"news"), Bulk(data)))) + data)
+        sent = encode(Array((Bulk(b"message"), Bulk(b"news"), Bulk(data)))) + data
+        note("sent to the subscriber (a valid message, then the input)", sent)
+        server.sendall(sent)
         first = subscriber.get_message()
         if first is None or first["data"] != data:
-            raise Violation("pubsub: a message does not arrive as it was sent", f"{first!r:.100}")
+            raise Violation(
+                "pubsub: a message does not arrive as it was sent",
+                expected=data,
+                actual=first and first["data"],
+            )
         for _ in range(data.count(b"\n") + 3):
             try:
                 last = subscriber.get_message()
@@ -41,7 +48,11 @@ def check(data: bytes, _subject: object) -> None:
                 last = error
         # An incomplete reply causes a timeout on every call, which is correct.
         if last is not None and "Timeout" not in type(last).__name__:
-            raise Violation("pubsub: one reply is read again and again", f"{last!r:.100}")
+            raise Violation(
+                "pubsub: get_message() is stuck on one reply and repeats it on every call",
+                f"{last!r:.100}",
+                key="pubsub: one reply is read again and again",
+            )
 
 
 def _subscribed(stack: contextlib.ExitStack) -> tuple[Any, socket.socket]:

@@ -12,13 +12,15 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Iterator
-from typing import Any, Final
+import reprlib
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.resp import asked
 from fuzzfarm.targets.resp.catalogue.exchange import Exchange, leaves, older
 from fuzzfarm.targets.resp.clients import Clients, Way
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Push, Simple, encode
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WAYS: Final = (Way(2), Way(3), Way(None), Way(2, unified=True), Way(3, unified=True))
@@ -46,6 +48,16 @@ STEPS: Final = {
     "hiredis": "the parser in C",
     "pipelined": "a transaction",
 }
+_WORDING: Final = {
+    PAIRS[0][2]: "RESP3 and RESP2 return different values with legacy_responses=False",
+    PAIRS[1][2]: "the default client returns a different value than protocol=2",
+    "it depends on decode_responses": "decode_responses=True does not just turn bytes into strings",
+    "it depends on asyncio": "the asyncio client returns a different value than the blocking one",
+    "it depends on the parser in C": "hiredis returns a different value than the Python parser",
+    "it depends on a transaction": "the command returns a different value in a transaction",
+    "it depends on a push before it": "a push message before the reply changes the returned value",
+}
+"""The wording for the last part of each crash key that `_require_equal` makes."""
 CHANGES: Final[tuple[tuple[str, ...], ...]] = (
     *(("decode",), ("asynchronous",), ("hiredis",), ("pipelined",), ("asynchronous", "hiredis")),
     *(("decode", "hiredis"), ("decode", "asynchronous"), ("asynchronous", "pipelined")),
@@ -91,6 +103,23 @@ class _Case:
     """Whether the whole reply is valid UTF-8 and `decode_responses` applies to it."""
 
 
+class _Read(NamedTuple):
+    """The value that one client returned for the reply of a test case."""
+
+    way: Way
+    value: Any
+    pushes: tuple[Frame, ...] = ()
+
+
+class _Code(str):
+    """Source code, which a note shows without quotes."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return str(self)
+
+
 def check(data: bytes, clients: Clients) -> None:
     """Generate a reply from `data`, and raise Violation if a client returns a wrong value for it.
 
@@ -107,15 +136,18 @@ def check(data: bytes, clients: Clients) -> None:
     if not clients.supports(exchange):
         return
     case = _Case(name.decode(), exchange, error, pushes, _is_text(exchange))
+    note("command", lambda: _call_text(exchange))
     if error:
         _require_error(clients, case, WAYS[base])
         return
     values = {way: _value(clients, case, way) for way in WAYS if clients.can(way)}
-    for value in values.values():
-        _require_whole(case, value)
+    for way, value in values.items():
+        _require_whole(clients, case, _Read(way, value))
     for left, right, what in PAIRS:
         if left in values and right in values and (name in UNIFIED or not left.unified):
-            _require_equal(case, values[left], values[right], what)
+            _require_equal(
+                clients, case, _Read(left, values[left]), _Read(right, values[right]), what
+            )
     if WAYS[base] in values:
         _require_change(clients, case, (WAYS[base], values[WAYS[base]]), change)
 
@@ -132,12 +164,14 @@ def _require_change(
             break
         changed = _value(clients, case, other)
         expected = _decoded(before[1]) if step == "decode" else before[1]
-        _require_equal(case, expected, changed, f"it depends on {STEPS[step]}")
+        what = f"it depends on {STEPS[step]}"
+        _require_equal(clients, case, _Read(before[0], expected), _Read(other, changed), what)
         before = other, changed
     if case.pushes and way.protocol == 3:
         behind = _value(clients, case, way, case.pushes)
         clients.forget(way)
-        _require_equal(case, value, behind, "it depends on a push before it")
+        what = "it depends on a push before it"
+        _require_equal(clients, case, _Read(way, value), _Read(way, behind, case.pushes), what)
 
 
 def _value(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
@@ -146,12 +180,30 @@ def _value(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = 
         return _ask(clients, case, way, pushes)
     except clients.errors.RedisError as error:
         raise Violation(
-            f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
-            f"{way}: {error}",
+            f"replies: {case.name}: the client rejects a well-formed reply",
+            f"{type(error).__name__}: {error}",
+            key=f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
         ) from error
 
 
 def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
+    exchange = case.exchange
+
+    def call(client: Any) -> Any:
+        if exchange.read is not None:
+            return exchange.read(client)
+        return getattr(client, exchange.method)(*exchange.arguments, **exchange.options)
+
+    replies = _encoded(clients, case, way, pushes)
+    try:
+        return clients.ask(way, call, replies)
+    except BaseException:
+        _note_reply(clients, case, way, pushes)
+        raise
+
+
+def _encoded(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...]) -> list[bytes]:
+    """Return the bytes with which the server answers each command of this client."""
     exchange = case.exchange
     resp2 = way.protocol == 2 or (way.protocol is None and not clients.unifies)
     null = b"$-1\r\n" if resp2 else b"_\r\n"
@@ -159,22 +211,30 @@ def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()
     def wire(frame: Frame) -> bytes:
         return encode(frame, null)
 
-    def call(client: Any) -> Any:
-        if exchange.read is not None:
-            return exchange.read(client)
-        return getattr(client, exchange.method)(*exchange.arguments, **exchange.options)
-
     frame: Frame = exchange.reply
     if resp2:
         frame = older(exchange.older or frame)
     said = b"-%b\r\n" % case.error.encode() if case.error else wire(frame)
-    before = b"".join(map(wire, pushes))
-    replies = [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
     if way.pipelined:
-        queued = [wire(Simple("OK")), wire(Simple("QUEUED"))]
         # The client sends MULTI, the command and EXEC together, and each gets one reply.
-        replies = [*queued, b"*1\r\n" + said]
-    return clients.ask(way, call, replies)
+        return [wire(Simple("OK")), wire(Simple("QUEUED")), b"*1\r\n" + said]
+    before = b"".join(map(wire, pushes))
+    return [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
+
+
+def _note_reply(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> None:
+    """Note the bytes that one client received.
+
+    Up to eight clients read each reply, so only those involved in a failure are noted.
+    """
+    note(f"reply received by {way}", lambda: b"".join(_encoded(clients, case, way, pushes)))
+
+
+def _call_text(exchange: Exchange) -> _Code:
+    """Return the client call of an exchange as Python code."""
+    options = (f"{name}={value!r}" for name, value in exchange.options.items())
+    arguments = ", ".join((*map(repr, exchange.arguments), *options))
+    return _Code(exchange.read_as or f"client.{exchange.method}({arguments})")
 
 
 def _require_error(clients: Clients, case: _Case, way: Way) -> None:
@@ -187,38 +247,88 @@ def _require_error(clients: Clients, case: _Case, way: Way) -> None:
         slot = getattr(error, "slot_id", None)
         if slot is not None and (slot, getattr(error, "port", None)) != (3999, 6381):
             raise Violation(
-                "replies: an error tells another node", f"{case.error}: {error}"
+                "replies: the exception for a cluster redirect has the wrong slot or port",
+                key="replies: an error tells another node",
+                expected={"slot_id": 3999, "port": 6381},
+                actual={"slot_id": slot, "port": getattr(error, "port", None)},
             ) from error
         return
-    raise Violation("replies: an error is not raised", f"{case.name}: {case.error}: {value!r}")
+    _note_reply(clients, case, way)
+    raise Violation(
+        "replies: the client returns a value for an error reply instead of raising",
+        case.name,
+        key="replies: an error is not raised",
+        actual=value,
+    )
 
 
-def _require_whole(case: _Case, value: Any) -> None:
+def _require_whole(clients: Clients, case: _Case, read: _Read) -> None:
     """Raise Violation unless the value has the documented type and all the data of the reply."""
-    exchange = case.exchange
+    exchange, value = case.exchange, read.value
+
+    def violation(summary: str, detail: str, *, key: str) -> Violation:
+        _note_reply(clients, case, read.way)
+        start = f"replies: {case.name}"
+        return Violation(f"{start}: {summary}", detail, key=f"{start}: {key}", actual=value)
+
     if exchange.kinds and type(value) not in exchange.kinds and value is not None:
         found = type(value).__name__
-        raise Violation(f"replies: {case.name}: a {found} is not documented", repr(value)[:200])
+        raise violation(
+            "the returned value has an undocumented type",
+            f"{found} instead of {' or '.join(kind.__name__ for kind in exchange.kinds)}",
+            key=f"a {found} is not documented",
+        )
     if exchange.size is not None and (value is None or len(value) != exchange.size):
-        raise Violation(
-            f"replies: {case.name}: another number of entries",
-            f"{exchange.size} in {repr(value)[:200]}",
+        raise violation(
+            "the returned value has the wrong number of entries",
+            f"expected {exchange.size}",
+            key="another number of entries",
         )
     kept = leaves(exchange.reply) if exchange.kept is None else exchange.kept
     missing = collections.Counter(map(_plain, kept))
     missing.subtract(map(_plain, _parts(value)))
     lost = [word for word, times in missing.items() if times > 0]
     if lost:
-        raise Violation(
-            f"replies: {case.name}: loses a part of the reply", f"{lost[:3]} of {repr(value)[:200]}"
+        raise violation(
+            "the returned value lacks data from the reply",
+            f"missing {lost[:3]}",
+            key="loses a part of the reply",
         )
 
 
-def _require_equal(case: _Case, left: Any, right: Any, what: str) -> None:
-    if not _same(left, right):
+def _require_equal(clients: Clients, case: _Case, left: _Read, right: _Read, what: str) -> None:
+    """Raise Violation unless `right` has the same value as `left`. `what` ends the crash key."""
+    if not _same(left.value, right.value):
+        for read in (left, right):
+            _note_reply(clients, case, read.way, read.pushes)
         raise Violation(
-            f"replies: {case.name}: {what}", f"{repr(right)[:200]} for {repr(left)[:200]}"
+            f"replies: {case.name}: {_WORDING[what]}",
+            _first_difference(left.value, right.value),
+            key=f"replies: {case.name}: {what}",
+            expected=left.value,
+            actual=right.value,
         )
+
+
+def _first_difference(expected: Any, actual: Any, path: str = "value") -> str:
+    """Describe where two values first differ, which a report may cut out of long values.
+
+    >>> _first_difference({"a": [1, b"2"]}, {"a": [1, 2.0]})
+    "value['a'][1] is 2.0, not b'2'"
+    """
+    keys: Iterable[Any] = ()
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        if missing := [key for key in expected if key not in actual]:
+            return f"{path} has no key {missing[0]!r}"
+        keys = expected
+    elif isinstance(expected, list | tuple) and type(actual) is type(expected):
+        keys = range(len(expected)) if len(expected) == len(actual) else ()
+    for key in keys:
+        if not _same(expected[key], actual[key]):
+            return _first_difference(expected[key], actual[key], f"{path}[{key!r}]")
+    if type(actual) is not type(expected) and isinstance(expected, dict | list | tuple | set):
+        return f"{path} has the type {type(actual).__name__}, not {type(expected).__name__}"
+    return f"{path} is {reprlib.repr(actual)}, not {reprlib.repr(expected)}"
 
 
 def _same(left: Any, right: Any) -> bool:

@@ -7,6 +7,7 @@ from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.generate import generate
 from fuzzfarm.targets.resp.implementation import Implementation, modes, run
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -38,15 +39,23 @@ def _require_back(frames: list[Frame], subject: Implementation, what: str) -> No
     else:
         null = b"_\r\n" if subject.resp3 else b"$-1\r\n"
         sent_bytes = b"".join(canonical(frame, null) for frame in frames)
+    note(f"sent to {subject.name}", sent_bytes)
     outcome = run(subject, (sent_bytes,))
     if outcome.error is not None:
-        raise Violation(f"roundtrip: {what}: refused", outcome.error)
+        raise Violation(
+            "roundtrip: the parser rejects correctly encoded frames",
+            outcome.error,
+            key=f"roundtrip: {what}: refused",
+        )
     sent, back = view(frames, subject.merges), view(outcome.frames, subject.merges)
     if sent == back:
         return
     at = next((at for at in range(min(len(sent), len(back))) if sent[at] != back[at]), -1)
     kinds = f"{back[at][0]} for {sent[at][0]}" if at >= 0 else "another number of frames"
     raise Violation(
-        f"roundtrip: {what}: {kinds}",
-        f"{str(back[at:][:3])[:200]} for {str(sent[at:][:3])[:200]}",
+        "roundtrip: the parsed frames differ from the encoded ones",
+        f"from item {at} on" if at >= 0 else "their number differs",
+        key=f"roundtrip: {what}: {kinds}",
+        expected=sent[max(at, 0) :],
+        actual=back[max(at, 0) :],
     )

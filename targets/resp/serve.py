@@ -21,6 +21,7 @@ from fuzzfarm.targets.resp.frames import (
 )
 from fuzzfarm.targets.resp.implementation import Implementation
 from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Serve = Callable[[bytes], bytes]
@@ -71,16 +72,24 @@ def check(data: bytes, subject: Implementation) -> None:
 def _require(serve: Serve, what: str, talk: list[tuple[list[bytes], Wanted]]) -> None:
     """Send the commands in `talk`, and raise Violation unless each gets its expected reply."""
     request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in talk)
+    note("sent on a new connection", request)
     replies = _replies(what, serve(request))
     if len(replies) != len(talk):
         raise Violation(
-            f"serve: {'more' if len(replies) > len(talk) else 'fewer'} replies {what}",
-            f"{len(replies)} for {len(talk)}: {replies[:10]}",
+            "serve: the server does not send exactly one reply per command",
+            f"{len(replies)} replies to {len(talk)} commands",
+            key=f"serve: {'more' if len(replies) > len(talk) else 'fewer'} replies {what}",
+            actual=replies,
         )
     for (words, want), reply in zip(talk, replies, strict=True):
         if not _is(reply, want):
             name = words[0].decode()
-            raise Violation(f"serve: the reply to {name} is wrong", f"{reply} for {words}"[:300])
+            raise Violation(
+                f"serve: the reply to {name} is wrong",
+                f"command {words}"[:300],
+                expected="any error reply" if want is Error else want,
+                actual=reply,
+            )
 
 
 def _replies(what: str, sent: bytes) -> list[Frame]:

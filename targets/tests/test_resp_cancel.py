@@ -59,7 +59,7 @@ def careless() -> AsyncClient:
 @pytest.mark.parametrize("given", [0, 1, 4, 8])
 def test_a_reply_to_a_cancelled_command_is_not_the_next_ones(given: int) -> None:
     """Whatever part of the reply was on its way, the careless client is caught."""
-    with pytest.raises(Violation, match="gets the reply to what was given up"):
+    with pytest.raises(Violation, match="returns the reply to a cancelled request"):
         cancel.check(bytes([0, 1 | given << 1, 0, 0, 0]), careless())
 
 

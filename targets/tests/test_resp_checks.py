@@ -146,10 +146,11 @@ def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], o
 def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, kind: str) -> None:
     """Only arrays of bulk strings come from a client; a client may get all of them."""
     client = planted(faulty.Forgetting)
-    with pytest.raises(Violation, match="of a proper stream"):
+    with pytest.raises(Violation, match="splitting a valid stream"):
         chunks.check(data, client)
-    with pytest.raises(Violation, match=f"of a {kind} stream"):
+    with pytest.raises(Violation) as found:
         chunks.check(data, dataclasses.replace(client, commands=True))
+    assert found.value.oracle.endswith(f"of a {kind} stream")
 
 
 def test_an_undocumented_error_escapes() -> None:
@@ -236,7 +237,7 @@ def test_measuring_seeds_raises_no_false_alarm(monkeypatch: pytest.MonkeyPatch) 
 def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
     """What is passed over in a partner is reported of the subject."""
     pytest.importorskip("hiredis")
-    with pytest.raises(Violation, match="hiredis against reference-resp3: refuses"):
+    with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
         differential.check(b"!3\r\nERR\r\n", subjects.hiredis())
     differential.check(b"!3\r\nERR\r\n", subjects.reference())
 
@@ -252,7 +253,7 @@ def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
     """hiredis mixes up values when a key comes again; redis-py keeps the last, and is clean."""
     pytest.importorskip("hiredis")
     pytest.importorskip("redis")
-    with pytest.raises(Violation, match="another value: in a map of equal keys"):
+    with pytest.raises(Violation, match=r"different value .* for a map with duplicate keys"):
         differential.check(data, subjects.hiredis())
     for clean in (subjects.redis_py_resp3(), subjects.reference()):
         differential.check(data, clean)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pytest
@@ -85,8 +86,9 @@ def test_a_server_that_errs_is_caught(replies: Callable[[bytes], bytes], said: s
     assert good.serve is not None
     honest = good.serve
     bad = Implementation("bad", good.decoder, serve=lambda data: replies(honest(data)))
-    with pytest.raises(Violation, match=said):
+    with pytest.raises(Violation) as caught:
         serve.check(AFTER_ERROR, bad)
+    assert re.search(said, caught.value.oracle)
 
 
 def test_an_error_that_repeats_a_line_end_is_two_replies() -> None:

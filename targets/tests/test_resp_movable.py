@@ -32,5 +32,5 @@ def test_a_client_that_takes_an_option_for_a_key_is_noticed(monkeypatch):
     parsers = pytest.importorskip("redis._parsers.commands")
     replies.check(b"COMMAND KEYS MOVABLE\n", Clients())
     monkeypatch.setattr(parsers.CommandsParser, "get_keys", lambda _, _client, *words: words[2:])
-    with pytest.raises(Violation, match="another number of entries"):
+    with pytest.raises(Violation, match="the wrong number of entries"):
         replies.check(b"COMMAND KEYS MOVABLE\n", Clients())

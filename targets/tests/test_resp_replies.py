@@ -124,7 +124,7 @@ def test_a_part_that_is_lost_is_found() -> None:
     subject = altered(
         lambda client: client.set_response_callback("HGETALL", lambda _reply, **_options: {})
     )
-    with pytest.raises(Violation, match="HGETALL: loses a part of the reply"):
+    with pytest.raises(Violation, match="HGETALL: the returned value lacks data from the reply"):
         replies.check(b"HGETALL\n\0\0\0\0\x01", subject)
 
 
@@ -134,7 +134,7 @@ def test_a_type_that_is_not_documented_is_found() -> None:
     subject = altered(
         lambda client: client.set_response_callback("TTL", lambda reply, **_options: [reply])
     )
-    with pytest.raises(Violation, match="TTL: a list is not documented"):
+    with pytest.raises(Violation, match=r"TTL: .* undocumented type: list instead of int"):
         replies.check(b"TTL\n", subject)
 
 
@@ -155,8 +155,9 @@ def test_a_value_that_depends_on_the_way_is_found(change: int, what: str) -> Non
             lambda client: client.set_response_callback("GET", lambda reply, **_: [reply]),
             (dataclasses.replace(Way(2), **{step: True}),),
         )
-    with pytest.raises(Violation, match=f"GET: it depends on {what}"):
+    with pytest.raises(Violation, match="returns a different value") as caught:
         replies.check(b"GET\n\0%c\0\0\0\x01" % change, other)
+    assert caught.value.oracle == f"replies: GET: it depends on {what}"
 
 
 def _forget_in_pipelines(client: Any) -> None:
@@ -190,7 +191,7 @@ def test_a_reply_that_is_refused_is_found() -> None:
         raise redis.exceptions.InvalidResponse("no")
 
     subject = altered(lambda client: client.set_response_callback("GET", refuse))
-    with pytest.raises(Violation, match="GET: refuses a well-formed reply: InvalidResponse"):
+    with pytest.raises(Violation, match=r"GET: .* rejects a well-formed reply: InvalidResponse"):
         replies.check(b"GET\n", subject)
 
 

@@ -91,4 +91,9 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
             untested(TOO_MANY)
             return
         if stuck:
-            raise Violation(f"concurrent: no order explains {stuck}", told)
+            what = "the replies" if stuck == "them" else f"the reply to {stuck}"
+            raise Violation(
+                f"concurrent: no sequential order of the commands explains {what}",
+                told,
+                key=f"concurrent: no order explains {stuck}",
+            )

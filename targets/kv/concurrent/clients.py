@@ -19,8 +19,8 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 PATIENCE_S: Final = 5.0
 """The wall-clock seconds without any reply after which pending commands have an unknown outcome."""
 UNANSWERED: Final = (
-    "the server answered none of the concurrent commands, or did not know them: "
-    "see whether it serves several clients at once"
+    "the server answered none of the concurrent commands, or rejected them as unknown: "
+    "check that it can serve several clients at once"
 )
 
 

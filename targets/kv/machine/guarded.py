@@ -85,7 +85,11 @@ class Guarded(Steps):
         self.keys.now_ms = self.clock()
         used = self.used_bytes()
         if used:
-            raise Violation("machine: memory is in use without keys", f"{used} bytes")
+            raise Violation(
+                "machine: memory is still in use after all keys were deleted",
+                f"{used} bytes",
+                key="machine: memory is in use without keys",
+            )
 
     @precondition(lambda self: not self.aged and self.settings == Settings())
     @rule(lasting=st.sampled_from((0, VISITS - 1, VISITS, MANY)), ending=st.integers(1, VISITS))
@@ -101,7 +105,11 @@ class Guarded(Steps):
         left = self.server.ask(b"DBSIZE")
         self.server.ask(b"DEL", *(b"aging-%d" % number for number in range(lasting + ending)))
         if isinstance(before, int) and isinstance(left, int) and before - left < ending:
-            raise Violation("machine: what has ended is never removed", f"{left} of {before} keys")
+            raise Violation(
+                "machine: expired keys are never removed",
+                f"{ending} of {before} keys have expired, but {left} remain",
+                key="machine: what has ended is never removed",
+            )
 
     def refuses(self, command: Sequence[bytes], reply: Reply) -> bool:
         """Return whether the reply is a justified OOM error.
@@ -112,12 +120,18 @@ class Guarded(Steps):
         used, limit = self.used_bytes(), self.settings.memory_bytes
         if used > limit:
             raise Violation(
-                f"machine: {command[0].decode()}: more memory than allowed", f"{used} of {limit}"
+                f"machine: {command[0].decode()}: the server exceeds its memory limit",
+                f"{used} of {limit} bytes are in use",
+                key=f"machine: {command[0].decode()}: more memory than allowed",
             )
         if not (isinstance(reply, Refusal) and reply.kind == "OOM"):
             return False
         if used + sum(map(len, command)) + ROOM_BYTES < limit:
-            raise Violation(f"machine: {command[0].decode()}: there was room", f"{used} of {limit}")
+            raise Violation(
+                f"machine: {command[0].decode()}: the server reports OOM although the command fits",
+                f"{used} of {limit} bytes are in use",
+                key=f"machine: {command[0].decode()}: there was room",
+            )
         return True
 
     def used_bytes(self) -> int:
@@ -133,4 +147,4 @@ class Guarded(Steps):
         reply = self.server.ask(*command)
         if not isinstance(reply, Refusal) or reply.kind != refusal.kind:
             name = command[0].decode()
-            raise Violation(f"machine: {name} is not refused with {refusal.kind}", str(reply)[:200])
+            raise Violation(f"machine: {name} is not refused with {refusal.kind}", actual=reply)

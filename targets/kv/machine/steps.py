@@ -13,7 +13,7 @@ from fuzzfarm.targets.kv.machine.keys import Keys
 from fuzzfarm.targets.kv.machine.model import COMMANDS, answer
 from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal, Reply
 from fuzzfarm.targets.kv.values import FEW, LONG
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.toolkit.world.clock import Clock
 
 KEYS: Final = FEW
@@ -196,9 +196,11 @@ class Steps(RuleBasedStateMachine):
             name = command[0].decode()
             where = f"{name} behind {behind.decode()}" if behind else name
             shown = b" ".join(word[:40] for word in command).decode("latin-1")
-            raise Violation(
+            raise violation(
                 f"machine: {where}: {found}",
-                f"{shown}: {str(reply)[:200]}, not {str(expected)[:200]}",
+                f"compared with the model at `{shown}`",
+                expected=expected,
+                actual=reply,
             )
         return True
 

@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.reference.settings import Compression, Eviction, Settin
 SIZE: Final = r"^(0|[1-9][0-9]{0,5})(KB|MB|GB)?$"
 SCHEMA: Final[Mapping[str, Any]] = {
     "$schema": "https://json-schema.org/draft/2020-12/schema",
-    "title": "Configuration of the farm's key-value server",
+    "title": "Configuration of fuzzfarm's reference key-value server",
     "type": "object",
     "additionalProperties": False,
     "properties": {
@@ -20,12 +20,12 @@ SCHEMA: Final[Mapping[str, Any]] = {
             "type": "integer",
             "minimum": 0,
             "maximum": 65535,
-            "description": "TCP port on 127.0.0.1; 0: any that is free",
+            "description": "The TCP port on 127.0.0.1, or 0 for any free port.",
         },
         "memory": {
             "type": "string",
             "pattern": SIZE,
-            "description": "what keys and values may take; 0: any size",
+            "description": "The memory limit for keys and values, or 0 for no limit.",
         },
         "eviction": {"enum": list(get_args(Eviction))},
         "compression": {"enum": list(get_args(Compression))},
@@ -53,16 +53,16 @@ def read(text: str) -> tuple[Settings, int]:
     try:
         told = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise ConfigurationError(f"the configuration is no JSON: {error}") from None
+        raise ConfigurationError(f"the configuration is not valid JSON: {error}") from None
     if not isinstance(told, dict):
-        raise ConfigurationError("the configuration must be an object: {}")
+        raise ConfigurationError("the configuration must be a JSON object, such as {}")
     known = SCHEMA["properties"]
     for name, value in told.items():
         if name not in known:
-            raise ConfigurationError(f"{name!r} is no setting: there are {', '.join(known)}")
+            raise ConfigurationError(f"{name!r} is not a setting: use one of {', '.join(known)}")
         _must_fit(name, value, known[name])
     if told.get("tenants") and not told.get("password"):
-        raise ConfigurationError("tenants need a password: their common secret")
+        raise ConfigurationError("tenants need a password: set one, as the secret for all tenants")
     values = {name: value for name, value in told.items() if name not in ("port", "memory")}
     if "memory" in told:
         values["memory_bytes"] = _size(told["memory"])
@@ -83,7 +83,7 @@ def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
     else:
         fits = isinstance(value, str) and len(value) <= wanted.get("maxLength", len(value))
         fits = fits and re.search(wanted.get("pattern", ""), value) is not None
-        told = "a size, e.g. 256MB" if name == "memory" else "a text"
+        told = "a size, e.g. 256MB" if name == "memory" else "a string"
     if not fits:
         raise ConfigurationError(f"{name} = {json.dumps(value)[:80]}: give {told}")
 

@@ -38,14 +38,12 @@ def ends(server: Speakers, scale: float) -> str:
             server.last_input = b"ends %g" % scale
             stack.enter_context(cleaning(lambda: _delete(server, list(lives))))
         off_ms = _watch(stack.enter_context(contextlib.closing(server.connect())), lives)
-    return f"{count:,} keys, gone at most {off_ms:.0f} ms off"
+    return f"{count:,} keys expired within {off_ms:.0f} ms of their expiry times"
 
 
 def expiry_deadline() -> machine_load.Deadline:
     """Return the deadline for a key that has expired. Removing it takes a timer and little work."""
-    return machine_load.Deadline(
-        LATE_MS / 1000, "a key outlived its end", idle_s=0.9 * LATE_MS / 1000
-    )
+    return machine_load.Deadline(LATE_MS / 1000, "a key expired late", idle_s=0.9 * LATE_MS / 1000)
 
 
 def _delete(server: Shared, keys: list[bytes]) -> None:
@@ -71,12 +69,20 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
             life_ms = lives[key]
             # The key was set between `before_s` and `set_s`, and expired after the last poll.
             if is_there and deadline.is_over(asked_s - set_s - life_ms / 1000):
-                raise Violation("stress: ends: a key outlives its end", f"{life_ms} ms")
+                raise Violation(
+                    "stress: ends: a key expires too late",
+                    f"it still exists over {LATE_MS} ms after its lifetime of {life_ms} ms",
+                    key="stress: ends: a key outlives its end",
+                )
             if not is_there:
                 early_ms = life_ms - (now_s - before_s) * 1000
                 errors.append(max(early_ms, (looked_s - set_s) * 1000 - life_ms, 0.0))
                 if early_ms > EARLY_MS:
-                    raise Violation("stress: ends: a key is gone before its end", f"{life_ms} ms")
+                    raise Violation(
+                        "stress: ends: a key expires too early",
+                        f"it is gone {early_ms:.0f} ms before its lifetime of {life_ms} ms is over",
+                        key="stress: ends: a key is gone before its end",
+                    )
         left = [key for key, is_there in zip(left, there, strict=True) if is_there]
         looked_s = asked_s
     deadline.require_measured()

@@ -57,10 +57,14 @@ def tenants(start: Configured, scale: float) -> str:
         password = password_of(SECRET, other)
         for refused in ((b"GET", b"t0"), (b"AUTH", host, password), (b"GET", b"t0")):
             if not isinstance(stranger.ask(*refused), Refusal):
-                raise Violation("stress: tenants: a stranger is let in", str(refused))
+                raise Violation(
+                    "stress: tenants: a client without valid credentials is not rejected",
+                    f"the server accepted {refused}",
+                    key="stress: tenants: a stranger is let in",
+                )
     stranger.close()
     server.stop()
-    return f"{TENANTS} tenants, {writes:,} keys each, none saw another's"
+    return f"{TENANTS} tenants, {writes:,} keys each, all isolated"
 
 
 def memory(server: Private, scale: float) -> str:
@@ -74,21 +78,30 @@ def memory(server: Private, scale: float) -> str:
         reply = talk.ask(b"SET", b"m%d" % number, value + b"%d" % number)
         if isinstance(reply, Refusal):
             if reply.kind != "OOM":
-                raise Violation("stress: memory: another error than OOM", reply.decode())
+                raise Violation(
+                    "stress: memory: a write fails with an error other than OOM",
+                    reply.decode(),
+                    key="stress: memory: another error than OOM",
+                )
             refused += 1
         else:  # a write may fit after a rejected one, because client buffers count as memory too
             kept.append(number)
     if not refused:
         raise Violation(
-            "stress: memory: the limit is not kept", f"{len(kept)} values of {VALUE_BYTES}"
+            "stress: memory: the server exceeds its memory limit",
+            f"it stored {len(kept):,} values of {VALUE_BYTES:,} bytes in {LIMIT_MB} MB",
+            key="stress: memory: the limit is not kept",
         )
     if not isinstance(talk.ask(b"SET", b"m0", value * 2), Refusal):
-        raise Violation("stress: memory: a value grows where there is no room")
+        raise Violation(
+            "stress: memory: a full server lets an existing value grow",
+            key="stress: memory: a value grows where there is no room",
+        )
     for number in kept:
         if talk.ask(b"GET", b"m%d" % number) != value + b"%d" % number:
             raise Violation("stress: memory: old data is lost or changed", f"key {number}")
     talk.close()
-    return f"{len(kept):,} values kept, {refused:,} refused"
+    return f"{len(kept):,} values stored, {refused:,} rejected"
 
 
 def _values(count: int) -> Iterator[bytes]:

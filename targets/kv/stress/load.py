@@ -41,7 +41,7 @@ class Load:
 
     def __str__(self) -> str:
         rate, share = self.commands / self.wall_s, self.own_s / self.wall_s
-        return f"{self.commands:,} commands at {rate:,.0f}/s, the generator {share:.0%} busy"
+        return f"{self.commands:,} commands at {rate:,.0f}/s, load generator {share:.0%} busy"
 
 
 @dataclasses.dataclass(slots=True)
@@ -90,7 +90,11 @@ def _connected(server: Speakers, what: str) -> socket.socket:
     try:
         return server.connect(CONNECT_S).detach()
     except (Closed, Hung) as error:
-        raise Violation(f"stress: {what}: a client is turned away", str(error)) from None
+        raise Violation(
+            f"stress: {what}: the server does not accept a connection",
+            str(error),
+            key=f"stress: {what}: a client is turned away",
+        ) from None
 
 
 def _next(client: _Client) -> int:
@@ -129,5 +133,10 @@ def _is_answered(client: _Client, what: str, *, is_shared: bool) -> bool:
         )
         shown = bytes(received[max(0, place - 20) : place + 40])
         wanted = client.expected[max(0, place - 20) : place + 40]
-        raise Violation(f"stress: {what}: a reply is wrong", f"{shown!r}, not {wanted!r}")
+        raise Violation(
+            f"stress: {what}: a reply is wrong",
+            "the bytes around the first difference are shown",
+            expected=wanted,
+            actual=shown,
+        )
     return True

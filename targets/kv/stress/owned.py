@@ -39,7 +39,12 @@ def storm(store: Own, scale: float) -> str:
             name = b"%d:%d" % (number, key)
             found = client.get(name)
             if found != b"value %d" % key:
-                raise Violation("stress: storm: a value is lost or wrong", f"{name!r}: {found!r}")
+                raise Violation(
+                    "stress: storm: a value is lost or wrong",
+                    f"key {name!r}",
+                    expected=b"value %d" % key,
+                    actual=found,
+                )
             client.delete(name)
             left[number] = left[number][1:]
 
@@ -58,7 +63,7 @@ def ends(store: Own, scale: float) -> str:
     expires."""
     client = store.client(0)
     if client.expire is None:
-        return "left out: this store knows no ends"
+        return "left out: the store has no expire function"
     count = max(5, int(100 * scale))
     lives = {b"end:%d" % number: 0.1 + 0.4 * number / count for number in range(count)}
     with cleaning(lambda: store.rest(lives)):
@@ -72,6 +77,10 @@ def ends(store: Own, scale: float) -> str:
             waited_s = time.monotonic() - ended_s
             late = [key for key in late if client.get(key) is not None]
             if late and deadline.is_over(waited_s):
-                raise Violation("stress: ends: a key outlives its end", f"{len(late)} of {count}")
+                raise Violation(
+                    "stress: ends: a key expires too late",
+                    f"{len(late)} of {count} keys still exist {LATE_MS} ms after the last expiry",
+                    key="stress: ends: a key outlives its end",
+                )
     deadline.require_measured()
-    return f"{count} keys, all gone {LATE_S * 1000:.0f} ms behind their ends"
+    return f"{count} keys, all gone {LATE_S * 1000:.0f} ms after the last expiry"

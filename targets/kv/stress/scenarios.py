@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
-NOT_HERE: Final = "left out: this server cannot be told to"
+NOT_HERE: Final = "left out: this subject cannot be configured for the scenario"
 
 
 def check(data: bytes, pair: Pair | Own) -> str:
@@ -58,7 +58,7 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
         except Undecided as condition:  # a suite that stopped half-way must not pass
             raise FarmError(f"{server.name}: {condition}; fix that and run again") from None
     if not isinstance(server, Private):
-        return "left out: this release has no server"
+        return "left out: this release has no TCP server"
     server.clear()
     told = f"{play(server, scale)}; {_memory_of(server)}"
     server.clear()
@@ -84,7 +84,7 @@ def _memory_of(server: Private) -> str:
     """Describe the peak memory of the server's process, if it has its own process."""
     pid = server.pid
     if pid is None:
-        return "within this process"
+        return "the server ran inside the worker"
     status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
     peak = [line.split()[1] for line in status.splitlines() if line.startswith("VmHWM")]
-    return f"memory {int(peak[0]) // 1024} MiB"
+    return f"peak memory {int(peak[0]) // 1024} MiB"

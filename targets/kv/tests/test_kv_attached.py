@@ -46,5 +46,5 @@ def test_a_server_that_stops_writing_in_mid_run_has_no_bug(tmp_path) -> None:
     assert done.code == 3, done.stdout + done.stderr
     assert "did not test its subject: most executions gave no verdict" in done.stdout
     assert not farm.crashes
-    assert "given up, as the server says 'NOREPLICAS" in done.stdout
+    assert "abandoned because the server replied 'NOREPLICAS" in done.stdout
     server.stop()

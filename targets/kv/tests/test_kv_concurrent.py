@@ -25,7 +25,9 @@ WINNERS = [[(b"SETNX", b"a", b"%d" % number), (b"DEL", b"a")] * 4 for number in 
 def test_a_race_is_found(name: str, plan) -> None:
     with faults.planted(name):
         pair = subjects.reference()
-        with pytest.raises(Violation, match="concurrent: no order explains"):
+        with pytest.raises(
+            Violation, match="concurrent: no sequential order of the commands explains"
+        ):
             check.check(plan, pair)
         pair.networked.stop()
 

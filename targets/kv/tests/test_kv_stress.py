@@ -19,7 +19,7 @@ def test_servers_stand_it(make) -> None:
     told = {name: check(f"{name} 0.01".encode(), pair) for name in SCENARIOS}
     assert told["storm"].startswith("10,000 keys; written: 10,100 commands at ")
     assert "refused" in told["memory"]
-    assert make is subjects.valkeylite or "none saw another's" in told["tenants"]
+    assert make is subjects.valkeylite or "all isolated" in told["tenants"]
     pair.networked.stop()
 
 

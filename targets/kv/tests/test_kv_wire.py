@@ -187,7 +187,7 @@ def test_what_is_written_behind_a_malformed_frame_is_deleted(valkey, before: byt
 
 
 def test_what_is_no_dialog_is_told(valkey) -> None:
-    with pytest.raises(FarmError, match="this is no dialog: line 1 is no message"):
+    with pytest.raises(FarmError, match="the input is not a message sequence: line 1 "):
         check.check(b"GET a", valkey)
 
 

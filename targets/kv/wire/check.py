@@ -20,9 +20,11 @@ from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, Ta
 from fuzzfarm.targets.kv.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, Heard
 from fuzzfarm.targets.kv.wire.server import Attacked
+from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.leftovers import cleaning
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
@@ -70,14 +72,14 @@ def check(data: bytes, subject: Pair) -> None:
     try:
         dialog = read(data)
     except ValueError as error:
-        raise FarmError(f"this is no dialog: {error}") from None
+        raise FarmError(f"the input is not a message sequence: {error}") from None
     server = _attacked.get(subject)
     if server is None:
         server = _attacked[subject] = Attacked(subject)
     steps = _clients(dialog, shared=server.is_shared)
     clients = list({id(client): client for client, _ in steps}.values())
     if not _may_be_sent(clients, shared=server.is_shared):
-        remarks.remark("dialogs not sent: they might do more than use data")
+        remarks.remark("inputs not sent because they might do more than access data")
         return
     try:
         server.begin()
@@ -103,7 +105,7 @@ def _play_shared(
     """Send a sequence to a user's server, on this worker's keys and within its free memory."""
     load_bytes = guard.load_bytes([(client.data, client.heard) for client in clients])
     if load_bytes is None:
-        raise Undecided("dialogs not sent because they could allocate too much memory")
+        raise Undecided("inputs not sent because they could allocate too much memory")
     shared.admit(load_bytes, data)
     renamed = _renamed(steps, clients, shared.prefix)
     left = set().union(*(guard.keys_of(client.heard.possible) for client in clients))
@@ -161,6 +163,8 @@ def _may_be_sent(clients: Iterable[Client], *, shared: bool) -> bool:
 
 
 def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) -> None:
+    for number, client in enumerate(clients, 1):
+        note(f"sent by client {number}{' after its login' * client.known}", client.data)
     try:
         for client, data in _joined(server, steps):
             if data is not None:
@@ -182,9 +186,13 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
     except (Closed, Hung) as error:
         raise server.lost(error) from None
     except Malformed as error:
-        raise Violation("wire: the server answers another connection", str(error)) from None
+        raise Violation(
+            "wire: the server sends an unexpected reply on a separate, idle connection",
+            str(error),
+            key="wire: the server answers another connection",
+        ) from None
     for what, said in filter(None, troubles):
-        raise Violation(f"wire: {what}", said)
+        raise violation(f"wire: {what}", said)
 
 
 def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:

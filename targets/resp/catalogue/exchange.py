@@ -70,8 +70,9 @@ class Exchange:
     """A `module:object.attribute` that the installed redis-py must have, or the input is
     skipped."""
     read: Callable[[Any], Any] | None = None
-    """A function that is called with the client instead of `method`, to test the command
-    parsers."""
+    """A function to call with the client instead of `method`, to test the command parsers."""
+    read_as: str = ""
+    """The call that `read` makes, as a finding shows it."""
 
 
 Command = Callable[[Draw], Exchange]

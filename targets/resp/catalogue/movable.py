@@ -85,6 +85,7 @@ def _keys(draw: Draw) -> Exchange:
         kept=tuple(keys),
         needs="redis._parsers.commands:CommandsParser.get_keys",
         read=lambda client: read_keys(client, words),
+        read_as=f"CommandsParser(client).get_keys(client, *{words})",
         more=(texts(*map(str.encode, keys)),),
         size=len(keys),
     )

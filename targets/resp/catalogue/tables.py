@@ -101,6 +101,7 @@ def _keys(draw: Draw) -> Exchange:
         kept=tuple(keys),
         needs="redis._parsers.commands:CommandsParser.get_keys",
         read=lambda client: read_keys(client, words),
+        read_as=f"CommandsParser(client).get_keys(client, *{words})",
         more=more,
         size=len(keys) if keys else None,
     )
@@ -138,6 +139,7 @@ def _keys_of_others(draw: Draw) -> Exchange:
         kept=tuple(keys),
         needs="redis._parsers.commands:CommandsParser.get_keys",
         read=lambda client: read_keys(client, words),
+        read_as=f"CommandsParser(client).get_keys(client, *{words})",
         size=len(keys) if keys else None,
     )
 
@@ -163,7 +165,14 @@ def _policies(draw: Draw) -> Exchange:
     reply = Array(tuple(_entry(draw, word, _positions(draw)) for word in called))
     kept = tuple(word.rpartition(b".")[2] for word in called)
     needs = "redis._parsers.commands:AsyncCommandsParser.get_command_policies"
-    return Exchange("command", reply, kept=kept, needs=needs, read=_read_policies)
+    return Exchange(
+        "command",
+        reply,
+        kept=kept,
+        needs=needs,
+        read=_read_policies,
+        read_as="CommandsParser(client).get_command_policies()",
+    )
 
 
 def _read_policies(client: Any) -> Any:
