@@ -121,7 +121,7 @@ def _require_equal(
         raise Violation(
             f"differential: {left.name} {_SUBJECT_DOES[verdicts[0]]} a frame "
             f"that {right.name} {_BASELINE_DOES[verdicts[1]]}",
-            cause,
+            unit.refusal or ours.error or theirs.error or f"the frame type is {cause}",
             key=f"{pair}: {verdicts[0]} where the other {verdicts[1]}: {cause}",
             expected=theirs,
             actual=ours,

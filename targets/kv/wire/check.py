@@ -163,8 +163,7 @@ def _may_be_sent(clients: Iterable[Client], *, shared: bool) -> bool:
 
 
 def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) -> None:
-    for number, client in enumerate(clients, 1):
-        note(f"sent by client {number}{' after its login' * client.known}", client.data)
+    note("sent", lambda: _sent(steps))
     try:
         for client, data in _joined(server, steps):
             if data is not None:
@@ -193,6 +192,16 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
         ) from None
     for what, said in filter(None, troubles):
         raise violation(f"wire: {what}", said)
+
+
+def _sent(steps: Sequence[Step]) -> list[tuple[str, bytes | str]]:
+    """Return each piece that the steps send, with its client, for the report of a crash."""
+    numbers = {key: n for n, key in enumerate(dict.fromkeys(id(one) for one, _ in steps), 1)}
+    return [
+        (f"client {numbers[id(client)]}{' (logged in)' * client.known}", data or "disconnects")
+        for client, data in steps
+        if data != b""
+    ]
 
 
 def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
