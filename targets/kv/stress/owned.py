@@ -1,4 +1,4 @@
-"""The scenarios that a store of yours can be put through: a storm of writes, and ends on time."""
+"""The `storm` and `ends` scenarios for a user's Python store."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from fuzzfarm.targets.toolkit.world.threads import at_once
 
 CLIENTS: Final = 20
 KEYS: Final = 1000
-"""Keys of each client at scale 1."""
+"""The number of keys that each client writes at scale 1."""
 LATE_S: Final = LATE_MS / 1000
 
 
 def storm(store: Own, scale: float) -> str:
-    """20 clients write 1,000 keys each at once; then each reads all of its own."""
+    """Have 20 clients write 1,000 keys each concurrently, and then read back all of their keys."""
     keys = max(1, int(KEYS * scale))
     began_s = time.monotonic()
     left = [range(0)] * CLIENTS  # for each client, the numbers of the keys that it has to delete
@@ -39,7 +39,12 @@ def storm(store: Own, scale: float) -> str:
             name = b"%d:%d" % (number, key)
             found = client.get(name)
             if found != b"value %d" % key:
-                raise Violation("stress: storm: a value is lost or wrong", f"{name!r}: {found!r}")
+                raise Violation(
+                    "stress: storm: a value is lost or wrong",
+                    f"key {name!r}",
+                    expected=b"value %d" % key,
+                    actual=found,
+                )
             client.delete(name)
             left[number] = left[number][1:]
 
@@ -54,10 +59,11 @@ def storm(store: Own, scale: float) -> str:
 
 
 def ends(store: Own, scale: float) -> str:
-    """Keys that live for 100 to 500 ms are gone 200 ms later."""
+    """Check that keys with lifetimes of 100 to 500 ms are gone 200 ms after the last one
+    expires."""
     client = store.client(0)
     if client.expire is None:
-        return "left out: this store knows no ends"
+        return "left out: the store has no expire function"
     count = max(5, int(100 * scale))
     lives = {b"end:%d" % number: 0.1 + 0.4 * number / count for number in range(count)}
     with cleaning(lambda: store.rest(lives)):
@@ -71,6 +77,10 @@ def ends(store: Own, scale: float) -> str:
             waited_s = time.monotonic() - ended_s
             late = [key for key in late if client.get(key) is not None]
             if late and deadline.is_over(waited_s):
-                raise Violation("stress: ends: a key outlives its end", f"{len(late)} of {count}")
+                raise Violation(
+                    "stress: ends: a key expires too late",
+                    f"{len(late)} of {count} keys still exist {LATE_MS} ms after the last expiry",
+                    key="stress: ends: a key outlives its end",
+                )
     deadline.require_measured()
-    return f"{count} keys, all gone {LATE_S * 1000:.0f} ms behind their ends"
+    return f"{count} keys, all gone {LATE_S * 1000:.0f} ms after the last expiry"

@@ -1,4 +1,4 @@
-"""The check `stress`: which scenario an input names, and what it needs of the subject."""
+"""The entry point of the `stress` suite, which runs a scenario if the subject supports it."""
 
 from __future__ import annotations
 
@@ -17,11 +17,12 @@ from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
-NOT_HERE: Final = "left out: this server cannot be told to"
+NOT_HERE: Final = "left out: this subject cannot be configured for the scenario"
 
 
 def check(data: bytes, pair: Pair | Own) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario and scale named in `data`, and return its measurements or raise
+    Violation."""
     name, scale = scenario.read(data, SCENARIOS)
     if isinstance(pair, Own):
         return {"storm": owned.storm, "ends": owned.ends}.get(name, _not_here)(pair, scale)
@@ -57,7 +58,7 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
         except Undecided as condition:  # a suite that stopped half-way must not pass
             raise FarmError(f"{server.name}: {condition}; fix that and run again") from None
     if not isinstance(server, Private):
-        return "left out: this release has no server"
+        return "left out: this release has no TCP server"
     server.clear()
     told = f"{play(server, scale)}; {_memory_of(server)}"
     server.clear()
@@ -65,13 +66,13 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
 
 
 def _limited(pair: Pair) -> Private | None:
-    """A server of 10 MB that evicts nothing; None: this one cannot be told."""
+    """Return a server limited to 10 MB without eviction, or None if it cannot be configured."""
     if pair.configured is not None:
         return pair.configured({"memory": f"{guards.LIMIT_MB}MB"})
     server = pair.networked
     if not isinstance(server, Private):
         return None
-    server.stop()  # what its memory holds besides data is little then
+    server.stop()  # a fresh server uses little memory for anything but data
     limit = b"%d" % (guards.LIMIT_MB << 20)
     for setting in ((b"maxmemory-policy", b"noeviction"), (b"maxmemory", limit)):
         if isinstance(server.ask(b"CONFIG", b"SET", *setting), Refusal):
@@ -80,10 +81,10 @@ def _limited(pair: Pair) -> Private | None:
 
 
 def _memory_of(server: Private) -> str:
-    """Memory of the server's process, if it is one of its own."""
+    """Describe the peak memory of the server's process, if it has its own process."""
     pid = server.pid
     if pid is None:
-        return "within this process"
+        return "the server ran inside the worker"
     status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
     peak = [line.split()[1] for line in status.splitlines() if line.startswith("VmHWM")]
-    return f"memory {int(peak[0]) // 1024} MiB"
+    return f"peak memory {int(peak[0]) // 1024} MiB"
