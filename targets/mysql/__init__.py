@@ -1,4 +1,4 @@
-"""MySQL packets in both directions: the farm's reference and the clients written in Python."""
+"""MySQL clients, servers and binary log readers written in Python."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ TARGET = Target(
             adapter="fuzzfarm.targets.mysql.async_clients:asyncmy",
             summary="asyncmy, compiled, on an event loop in memory; the reference guides",
             package="asyncmy",
-            # C code gives no coverage: the reference reads the same bytes beside it (`guide`).
+            # Compiled code gives no coverage, so the reference also parses each input (`guide`).
             instrument=("fuzzfarm.targets.mysql.reference",),
             requires=("asyncmy>=0.2.5",),
         ),
@@ -61,7 +61,8 @@ TARGET = Target(
             package="mysql-mimic",
             instrument=("mysql_mimic",),
             requires=("mysql-mimic>=2",),
-            # A later sqlglot has not what old releases use of it: each has that of its time.
+            # Old releases use parts of sqlglot that were later removed, so each release is pinned
+            # to the sqlglot of its time.
             pins={
                 "<2.2": ("sqlglot>=10,<11",),
                 ">=2.2,<2.3": ("sqlglot>=11,<12",),

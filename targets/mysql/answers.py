@@ -1,4 +1,4 @@
-"""What a client makes of its server's replies, as plain values, and when two are the same."""
+"""Represents the results that a client returns as plain values, and compares them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Final
 
 
 class _Anything:
-    """Stands where the contract leaves a value open."""
+    """A placeholder for an expected value that the contract does not specify."""
 
     __slots__ = ("_name",)
 
@@ -23,30 +23,33 @@ class _Anything:
 
 
 ANYTHING: Final = _Anything("ANYTHING")
-"""A value that a client may show as it likes."""
+"""A placeholder that matches any value that a client returns."""
 MALFORMED: Final = _Anything("MALFORMED")
-"""A value that no server sends in such a column: the client may also refuse it."""
+"""A placeholder for a value that is invalid for its column; the client may also reject it."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Answer:
-    """One result of a command, as its user sees it; None: the client does not say."""
+    """One result of a command as the application sees it.
+
+    A field is None if the client does not report it.
+    """
 
     rows: object = None
-    """Tuple of rows, each a tuple of values; None: a result without rows."""
+    """The rows as a tuple of tuples, or None for a result without rows."""
     names: tuple[object, ...] | None = None
     types: tuple[object, ...] | None = None
     affected: object = None
     insert_id: object = None
     warnings: object = None
     code: object = None
-    """Of an error that the server reported."""
+    """The code of the error that the server reported."""
     text: object = None
-    """Message of the error."""
+    """The message of that error."""
 
 
 def difference(expected: Answer, actual: Answer) -> str:
-    """Which part of the answer is wrong (few words, no values); empty: none."""
+    """Return a few words that name the part in which two answers differ, or "" if they match."""
     if expected.code is not None or actual.code is not None:
         for part in ("code", "text"):
             if not _same(getattr(expected, part), getattr(actual, part)):
@@ -75,7 +78,10 @@ def _rows(expected: object, actual: object) -> str:
 
 
 def wrong_cell(expected: Answer, actual: Answer) -> tuple[int, object, object]:
-    """Column, expected and actual value of the first difference; (-1, …) when no cell differs."""
+    """Return the column, the expected value and the actual value of the first cell that differs.
+
+    The column is -1 if no cell differs.
+    """
     if isinstance(expected.rows, tuple) and isinstance(actual.rows, tuple):
         for left, right in zip(expected.rows, actual.rows, strict=False):
             for column, (one, other) in enumerate(zip(left, right, strict=False)):
@@ -107,12 +113,12 @@ def _same(expected: object, actual: object) -> bool:
 
 
 def same(expected: object, actual: object) -> bool:
-    """Whether two values, of parameters say, mean the same and have the same type."""
+    """Return whether two values are equal and have the same type."""
     return _same(expected, actual)
 
 
 def kind(value: object) -> str:
-    """A word for a value, for the name of a violation.
+    """Return a name for the type of a value, for use in the key of a violation.
 
     >>> kind(datetime.timedelta(-1))
     'negative time'

@@ -1,4 +1,4 @@
-"""Adapters of asyncio clients on an event loop in memory: aiomysql, asyncmy."""
+"""Adapters that run the asyncio clients aiomysql and asyncmy on an in-memory event loop."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Library:
-    """What the two libraries, twins by birth, call differently."""
+    """The parts of the API in which the closely related libraries aiomysql and asyncmy differ."""
 
     name: str
     connection: Callable[..., Any]
     connect: Callable[[Any], Any]
-    """Coroutine function that connects a connection."""
+    """The coroutine function that opens a connection object."""
     errors: type[Exception]
     kinds: dict[str, Any]
-    """Classes of cursors by command."""
+    """The cursor class for each command."""
     prepares: bool = False
     rules: meaning.Rules = dataclasses.field(default_factory=meaning.pymysql_rules)
     gtids: Gtids | None = None
@@ -40,7 +40,7 @@ class Library:
 
 
 def aiomysql() -> Implementation:
-    """aiomysql, which reads from asyncio's streams."""
+    """Return the adapter for aiomysql, which reads from asyncio streams."""
     with quiet():
         from aiomysql import connection, cursors
         from pymysql import err
@@ -61,7 +61,10 @@ def aiomysql() -> Implementation:
 
 
 def asyncmy() -> Implementation:
-    """asyncmy, compiled from Cython; the reference reads the same bytes beside it."""
+    """Return the adapter for asyncmy.
+
+    It is compiled with Cython, so the reference parses the same bytes to provide coverage.
+    """
     from asyncmy import connection, cursors, errors
     from asyncmy.replication import gtid
 
@@ -106,7 +109,7 @@ def _implementation(library: Library, modules: tuple[str, ...]) -> Implementatio
 
 @functools.cache
 def _loop() -> MemoryLoop:
-    """The process's one loop of this kind."""
+    """Return the in-memory event loop that this process shares."""
     loop = MemoryLoop()
     atexit.register(loop.close)
     return loop
@@ -120,7 +123,7 @@ def _converse(library: Library, dialog: Dialog, sizes: Sequence[int]) -> Outcome
     try:
         error = loop.run_until_complete(_conversation(library, server, results))
     except BaseException:
-        # Tasks that wait for ever may be left in it.
+        # The loop may still hold tasks that never finish, so it is replaced.
         _loop.cache_clear()
         atexit.unregister(loop.close)
         loop.close()
@@ -145,7 +148,10 @@ def _settings(options: Options) -> dict[str, Any]:
 
 
 async def _conversation(library: Library, server: Server, results: Results) -> str | None:
-    """The class name of the documented error that ended it."""
+    """Connect and run the commands.
+
+    Return the class name of the documented error that ended the connection, or None.
+    """
     options = results.options
     settings = known(library.connection, _settings(options))
     if "db" in settings and "database" in settings:
@@ -166,7 +172,7 @@ async def _conversation(library: Library, server: Server, results: Results) -> s
     except library.errors as refused:
         return type(refused).__name__
     except RuntimeError as refused:
-        # Documented by its text: a file was asked for and local_infile is off.
+        # The message documents this error: the server requested a file while local_infile is off.
         if "LOAD_LOCAL" not in str(refused):
             raise
         return "RuntimeError"
@@ -195,7 +201,7 @@ async def _command(connection: Any, kind: Any, number: int, results: Results) ->
 
 
 async def _answer(cursor: Any, options: Options) -> Answer:
-    """What a cursor has to say of its result."""
+    """Return the cursor's current result as an `Answer`."""
     description = cursor.description
     if description is None:
         return Answer(affected=cursor.rowcount, insert_id=cursor.lastrowid)
@@ -240,7 +246,7 @@ async def _prepared(connection: Any, server: Server, results: Results, library: 
 
 
 def _statement_answer(found: Any) -> Answer:
-    """What a result of asyncmy has to say."""
+    """Return the result of an asyncmy prepared statement as an `Answer`."""
     if found.description is None:
         return Answer(affected=found.affected_rows, insert_id=found.insert_id)
     return Answer(

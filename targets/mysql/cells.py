@@ -1,4 +1,4 @@
-"""Grammar of columns and their values, for the text protocol and for prepared statements."""
+"""Generates column definitions and values for the text and binary protocols."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ _CHARSETS: Final = (45, 8, 33, 63, 255, 28, 0, 11, 13, 224)
 UNSIGNED: Final = 32
 _INTEGERS: Final = {1: 8, 2: 16, 9: 24, 3: 32, 8: 64}
 _FLAGS: Final = (0, 0, 1, 128, 16, 144, 256, 4097)
-"""None, NOT NULL, BINARY, BLOB, both, ENUM, a key."""
+"""Column flags: none, NOT NULL, BINARY, BLOB, BINARY with BLOB, ENUM, and a key."""
 SET: Final = 2048
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Kind:
-    """What the values of a column depend on."""
+    """The properties of a column that determine its values."""
 
     type: int
     flags: int
     binary: bool
-    """Its character set is that of bytes."""
+    """Whether the column has the binary character set."""
 
 
 TYPES: Final = (
     *(3, 253, 8, 254, 252, 246, 12, 10, 11, 7, 5, 4, 1, 2, 9, 13, 16, 245, 255, 242),
     *(249, 250, 251, 0),
 )
-"""Types of columns that servers send, the frequent ones first."""
+"""The column types that servers send, most frequent first."""
 _ODD_TYPES: Final = (6, 14, 15, 17, 18, 19, 20, 243, 244, 247, 248)
 _NAMES: Final = (b"a", b"b", b"", b"COUNT(*)", b"caf\xc3\xa9", b"?", b"a", b"x" * 64)
 _DATES: Final = (
@@ -48,7 +48,7 @@ _TIMES: Final = (
     *(b"-01:30:15.5", b"-12:00:00.250000", b"01:02:03.000004", b"-00:30:00", b"-838:59:59.000000"),
 )
 _TRAILS: Final = (b"x", b" ", b"Z", b"+02:00", b" 5", b"x5", b" a")
-"""What makes no date or time of one."""
+"""Suffixes that make a date or time invalid."""
 _DECIMALS: Final = (
     *(b"0", b"-1.10", b"0.00", b"1.50", b"9" * 65, b"-0.000000000000000000000000000001"),
     b"12345678901234567890.123456789",
@@ -91,7 +91,7 @@ _POINT: Final = bytes(4) + b"\x01\x01\0\0\0" + struct.pack("<dd", 1.0, -2.0)
 
 
 def column(draw: Draw) -> tuple[bytes, Kind]:
-    """A definition, and what its values depend on."""
+    """Draw a column and return its definition payload and its `Kind`."""
     kind = draw.choice(TYPES) if not draw.chance(0.01) else draw.choice(_ODD_TYPES)
     flags = draw.choice(_FLAGS) if not draw.chance(0.1) else draw.integer(0, 0xFFFF) & ~SET
     charset = draw.choice(_CHARSETS)
@@ -107,7 +107,7 @@ def column(draw: Draw) -> tuple[bytes, Kind]:
 
 
 def definition(name: bytes, kind: Kind, charset: int, draw: Draw) -> bytes:
-    """The payload of a column definition."""
+    """Return the payload of a column definition packet."""
     table = draw.choice((b"t", b"", b"table"))
     decimals = draw.choice((0, 2, 6, 31, 39))
     length = draw.choice((11, 255, 65535, 0xFFFFFFFF, 0, 1020))
@@ -123,7 +123,7 @@ def _integer(draw: Draw, kind: int, flags: int) -> int:
 
 
 def text_cell(draw: Draw, of: Kind) -> bytes:
-    """A value of the text protocol with its length, or NULL."""
+    """Draw a text protocol value: a length-encoded string or NULL."""
     kind = of.type
     if draw.chance(0.12):
         return b"\xfb"
@@ -146,7 +146,7 @@ def text_cell(draw: Draw, of: Kind) -> bytes:
 
 
 def _string(draw: Draw, of: Kind) -> bytes:
-    """A string with its length: the same in both protocols."""
+    """Draw a length-encoded string, which both protocols encode alike."""
     kind = of.type
     if kind in (0, 246):
         return write_string(draw.choice(_DECIMALS))
@@ -184,7 +184,10 @@ _SPANS: Final = (
 
 
 def binary_cell(draw: Draw, of: Kind) -> bytes:
-    """A value of the binary protocol, never NULL: those are bits at the start of a row."""
+    """Draw a binary protocol value.
+
+    It is never NULL, because a bitmap at the start of the row marks those.
+    """
     kind = of.type
     if kind in _INTEGERS:
         width = {1: 1, 2: 2, 9: 4, 3: 4, 8: 8}[kind]

@@ -1,4 +1,4 @@
-"""The kind of a statement as others see it: the contract's own words, and sqlparse."""
+"""Two independent statement classifiers: a literal reading of the contract, and sqlparse."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ _BLANKS: Final = re.compile(r"\s+")
 
 
 def by_contract(statement: bytes) -> str:
-    """The contract to the letter: first word, then locks anywhere in the text."""
+    """Classify a statement by its first word.
+
+    A read that contains a locking clause anywhere counts as a write.
+    """
     folded = statement.decode("utf-8", "replace")
     words = [word for word in _BLANKS.split(folded) if word]
     if not words:
@@ -28,7 +31,9 @@ def by_contract(statement: bytes) -> str:
 
 
 def by_sqlparse() -> Callable[[bytes], str]:
-    """`read` or `write` as sqlparse names the statement; empty where it makes no claim."""
+    """Return a classifier that uses sqlparse and returns "read", "write", or "" for other
+    statements.
+    """
     import sqlparse
 
     def classify(statement: bytes) -> str:

@@ -1,4 +1,4 @@
-"""Check `classify`: the kind of a statement is what the contract says, and what sqlparse says."""
+"""The check `classify`: a statement is classified as the contract specifies."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from fuzzfarm.targets.mysql.implementation import Implementation
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")
-"""Statements that sqlparse and the contract both claim to know: one word first, nothing nested."""
+"""Statements on which sqlparse and the contract must agree: a leading keyword and no nesting."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when the subject calls the statement another kind than the contract."""
+    """Raise Violation if the subject classifies the statement differently from the contract."""
     if subject.classify is None:
         return
     expected = by_contract(data)

@@ -1,7 +1,8 @@
-"""Adapters of blocking clients: the farm's reference, PyMySQL, mysql-connector-python (pure).
+"""Adapters for the reference client, PyMySQL and sqlparse, and helpers for the other adapters.
 
-Each runs against a server in memory. Documented errors become an `Answer` when the server reported
-them, and end the outcome otherwise; whatever else escapes is a crash.
+Each client runs against an in-memory server. An error that the server reported becomes an `Answer`.
+Any other documented error ends the connection and is stored in the `Outcome`. All remaining
+exceptions are crashes.
 """
 
 from __future__ import annotations
@@ -26,11 +27,12 @@ from fuzzfarm.targets.mysql.user import PASSWORD, user
 from fuzzfarm.targets.toolkit.memory_network import MemorySocket
 
 PACKET_BYTES: Final = (1 << 24) + (1 << 20)
-"""One packet of the biggest length: Python's buffered reader takes memory for all that is asked."""
+"""The memory for one packet of maximum size, which Python's buffered reader allocates in
+advance."""
 
 
 def reference() -> Implementation:
-    """The farm's own client."""
+    """Return the adapter for fuzzfarm's reference client."""
     from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
     from fuzzfarm.targets.mysql.reference.client import RULES, converse
 
@@ -45,7 +47,7 @@ def reference() -> Implementation:
 
 
 def sqlparse() -> Implementation:
-    """The kind of a statement as sqlparse sees it."""
+    """Return an adapter that only classifies statements, using sqlparse."""
     return Implementation(name="sqlparse", converse=_silent, classify=classified.by_sqlparse())
 
 
@@ -54,13 +56,14 @@ def _silent(_dialog: Dialog, _sizes: Sequence[int]) -> Outcome:
 
 
 def known(call: Callable[..., Any], options: dict[str, Any]) -> dict[str, Any]:
-    """Those of the options that this release knows."""
+    """Return the options that the installed release of `call` accepts."""
     names = inspect.signature(call).parameters
     return {name: value for name, value in options.items() if name in names}
 
 
 def server_code(error: BaseException) -> int | None:
-    """The server's number in an error; None: it is the client's own, and ends the connection."""
+    """Return the server's error code, or None for a client-side error, which ends the
+    connection."""
     code = error.args[0] if error.args else None
     code = getattr(error, "errno", code)
     if isinstance(code, int) and code != -1 and not 2000 <= code < 3000:
@@ -69,20 +72,21 @@ def server_code(error: BaseException) -> int | None:
 
 
 class Results:
-    """Events of one conversation."""
+    """The answers collected on one connection."""
 
     def __init__(self, options: Options) -> None:
         self.options = options
         self.events: list[object] = []
         self.left: list[Any] = []
-        """Cursors that nobody closes: the next command has to cope with them."""
+        """Cursors that are deliberately left open; the next command must cope with them."""
 
     def leaves(self) -> bool:
-        """Whether the user leaves an unbuffered result as it is."""
+        """Return whether the application abandons an unbuffered result without closing its
+        cursor."""
         return self.options.command == "early" and self.options.parameters % 2 == 1
 
     def failed(self, error: Exception) -> None:
-        """Keep the server's error; raise the client's own."""
+        """Record an error from the server as an answer, or re-raise a client-side error."""
         code = server_code(error)
         if code is None:
             raise error
@@ -91,7 +95,7 @@ class Results:
 
 
 def pymysql() -> Implementation:
-    """PyMySQL: `Connection.connect(sock)` takes any socket."""
+    """Return the adapter for PyMySQL, whose `Connection.connect(sock)` accepts any socket."""
     from pymysql import connections, cursors, err, protocol
 
     kinds = {
@@ -124,13 +128,14 @@ def pymysql() -> Implementation:
         except err.MySQLError as refused:
             error = type(refused).__name__
         except RuntimeError as refused:
-            # Documented by its text: a file was asked for and local_infile is off.
+            # The message documents this error: the server requested a file while local_infile is
+            # off.
             if "LOAD_LOCAL" not in str(refused):
                 raise
             error = "RuntimeError"
         finally:
             for cursor in results.left:
-                # Its destructor would read from a connection that is gone, and say so on stderr.
+                # Otherwise its destructor reads from the closed connection and warns on stderr.
                 cursor._result.unbuffered_active = False
             connection._result = None
             connection._force_close()
@@ -150,7 +155,7 @@ def pymysql() -> Implementation:
 
 @contextlib.contextmanager
 def _telling(modules: Sequence[Any], *, debug: bool) -> Iterator[None]:
-    """Within it, modules tell what they do if they shall, and nobody hears it."""
+    """Set the `DEBUG` flag of the modules, and discard their debug output within the block."""
     for module in modules:
         module.DEBUG = debug
     if not debug:
@@ -191,7 +196,7 @@ def _pymysql_command(connection: Any, kind: Any, number: int, results: Results) 
             events.append(_answer(cursor, options))
     except Exception:
         if not connection.open and cursor._result is not None:
-            # Nothing is left to read; its destructor would complain on stderr.
+            # Nothing is left to read, and the result's destructor would warn on stderr.
             cursor._result.unbuffered_active = False
         raise
     if results.leaves():
@@ -201,7 +206,7 @@ def _pymysql_command(connection: Any, kind: Any, number: int, results: Results) 
 
 
 def _answer(cursor: Any, options: Options) -> Answer:
-    """What a cursor of PEP 249 has to say of its result."""
+    """Return the current result of a PEP 249 cursor as an `Answer`."""
     description = cursor.description
     if description is None:
         return Answer(affected=cursor.rowcount, insert_id=cursor.lastrowid)
@@ -230,7 +235,8 @@ def _fetched(cursor: Any, options: Options) -> Any:
 
 @contextlib.contextmanager
 def quiet() -> Iterator[None]:
-    """Within it, nothing warns: releases of today deprecate what older ones need."""
+    """Suppress warnings within the block, because new releases deprecate APIs that old ones
+    need."""
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         yield

@@ -1,4 +1,4 @@
-"""The reference's small readers, held to the contract value by value."""
+"""Checks the reference's low-level parsing functions against the contract."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from fuzzfarm.targets.mysql.reference import handshake, packets
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _WIDTHS = {0xFC: 2, 0xFD: 3, 0xFE: 8}
-_number = int.from_bytes  # Python binds a method of a class anew at each call
+_number = int.from_bytes  # Python would bind the class method again on every call
 
 
 def require(data: bytes) -> None:
-    """Violation when a reader says of `data`, or of its tail, what the contract does not."""
+    """Raise Violation if a parsing function returns a wrong result for `data` or a suffix of it."""
     for payload in (data, data[4:], data[8:]):
         _statement(payload)
         _integer(payload)

@@ -1,7 +1,8 @@
-"""Check: a server answers each command of a client once, with what its user's session said.
+"""The check `commands`: a server answers each command once, with the rows that its session
+returned.
 
-However the client's bytes are cut, the server writes the same. A parameter of a prepared statement
-that the server puts into the text of a statement must be one literal of its value there.
+The server's output must not depend on how the client's bytes are split. If the server interpolates
+a parameter of a prepared statement into the SQL text, it must write one literal with that value.
 """
 
 from __future__ import annotations
@@ -21,13 +22,13 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 CUTS: Final = (1, 2, 3, 4, 5, 7, 16, 64, 1000)
 MOST_PIECES: Final = 400
-"""What is left behind so many is one piece."""
+"""The number of chunks after which the rest of the stream is sent as one chunk."""
 NOT_SUPPORTED: Final = 1235
 LAST_ROW_SENT: Final = 0x80
 
 
 def check(data: bytes, subject: Server) -> None:
-    """Violation when an answer is wrong, missing, or depends on how the stream was cut."""
+    """Raise Violation if a reply is wrong or missing, or depends on how the stream is split."""
     choices = Choices(data)
     size = choices.choice(CUTS)
     headers = choices.chance(0.3)
@@ -45,10 +46,10 @@ def check(data: bytes, subject: Server) -> None:
 
 
 def _cut(packets: Sequence[bytes], size: int, *, headers: bool) -> Iterator[bytes]:
-    """The packets in pieces of that size; whole headers, with what fits, unless told otherwise."""
+    """Yield the packets in chunks of `size` bytes. Headers are only split if `headers` is true."""
     pieces: list[bytes] = []
     for number, data in enumerate(packets):
-        # A login that is cut takes every server's readers past its end, which hides the rest.
+        # A split login makes every server read past its end, which would hide other bugs.
         start = 0 if headers else 4 + size if number else len(data)
         pieces += [data[:start]] if start else []
         pieces += [data[at : at + size] for at in range(start, len(data), size)]
@@ -57,7 +58,7 @@ def _cut(packets: Sequence[bytes], size: int, *, headers: bool) -> Iterator[byte
 
 
 def _without_salt(sent: bytes) -> bytes:
-    """Without the greeting, whose salt and connection number are new each time."""
+    """Return the server's output without the greeting, whose salt and connection ID vary."""
     return sent[4 + int.from_bytes(sent[:3], "little") :]
 
 
@@ -71,7 +72,8 @@ def _require_answers(talk: Talk, heard: Heard) -> None:
     for turn in talk.turns:
         code = replies.error_code()
         if turn.statement is not None and code == NOT_SUPPORTED:
-            # It says what it does not know; what its session was given is then open.
+            # The server reports an unsupported feature, so what its session received is
+            # unspecified.
             return
         if turn.statement is not None and code:
             raise Violation(
@@ -85,7 +87,7 @@ def _require_answers(talk: Talk, heard: Heard) -> None:
 
 
 def _require_statement(turn: Turn, query: str | None) -> None:
-    """What the session was given: the statement, or its marks filled with literals."""
+    """Require that the session received the statement, with one literal for each placeholder."""
     if query is None:
         raise Violation(f"commands: {turn.name}: the statement does not reach the session")
     if not turn.parameters:
@@ -124,7 +126,8 @@ def _require_reply(turn: Turn, replies: Replies, kinds: list[int]) -> None:
             case "prepared":
                 replies.prepared(len(turn.parameters))
             case "open":
-                # Rows of a cursor come when they are fetched, as columns of these types.
+                # A cursor's rows arrive when they are fetched, and are decoded with these column
+                # types.
                 kinds[:] = replies.columns(ends=True)
             case "fetched":
                 _require_rows(turn, replies.fetched(kinds, len(turn.rows or ()), last=turn.last))
@@ -156,7 +159,7 @@ def _require_rows(turn: Turn, found: list[list[object]]) -> None:
 
 
 class Replies:
-    """Takes apart what a server wrote, reply by reply."""
+    """A parser that consumes a server's output one reply at a time."""
 
     def __init__(self, packets: Sequence[tuple[int, bytes]], *, eof: bool) -> None:
         self.left = list(packets)
@@ -171,40 +174,43 @@ class Replies:
         return payload
 
     def error_code(self) -> int:
-        """The number of the error that comes next; 0: something else does."""
+        """Return the error code if the next packet is an error, and otherwise 0."""
         head = self.left[0][1] if self.left else b""
         return int.from_bytes(head[1:3], "little") if head[:1] == b"\xff" else 0
 
     def skip(self) -> None:
-        """A reply of one packet, or of several."""
+        """Consume one reply, however many packets it has."""
         self._take(1)
         while self.left and self.left[0][0] > 1:
             self._take()
 
     def skip_error(self) -> None:
-        """An error, if there is one."""
+        """Consume the next packet if it is an error."""
         if self.left and self.left[0][1][:1] == b"\xff":
             self._take(1)
 
     def ok(self, name: str) -> None:
-        """An OK packet."""
+        """Consume an OK packet, or raise Violation if the next packet is something else."""
         payload = self._take(1)
         if payload[:1] != b"\0":
             raise Violation(f"commands: {name} is not answered with OK", repr(payload[:100]))
 
     def prepared(self, count: int) -> None:
-        """The number of a statement and definitions of its parameters."""
+        """Consume the reply to a prepare command, which must announce `count` parameters."""
         head = self._take(1)
         if head[:1] != b"\0" or int.from_bytes(head[7:9], "little") != count:
             raise Violation("commands: prepare counts its parameters wrongly", repr(head[:100]))
         for number in range(count):
             self._take(2 + number)
-        # Some servers end the definitions with EOF although the client declined it.
+        # Some servers end the definitions with EOF even though the client asked for no EOF packets.
         if count and self.left and self.left[0][1][:1] == b"\xfe" and len(self.left[0][1]) < 9:
             self._take(2 + count)
 
     def columns(self, *, ends: bool) -> list[int]:
-        """Types of the columns of a result, and the end of them, if there always is one."""
+        """Consume the column definitions and return their types.
+
+        A closing packet is consumed too if EOF packets are in use or `ends` is true.
+        """
         head = self._take(1)
         if head[:1] == b"\xff":
             raise Violation("commands: an error in the place of rows", repr(head[:200]))
@@ -215,7 +221,10 @@ class Replies:
         return kinds
 
     def fetched(self, kinds: Sequence[int], most: int, *, last: bool) -> list[list[object]]:
-        """Rows of a cursor, and whether the server says rightly that they are the last."""
+        """Consume and return the rows of a fetch.
+
+        If `last` is true, the server must flag them as the last rows.
+        """
         rows: list[list[object]] = []
         at = 1
         while True:
@@ -234,7 +243,7 @@ class Replies:
         return rows
 
     def rows(self, *, binary: bool) -> list[list[object]]:
-        """Rows of a result, up to its end."""
+        """Consume a whole result set and return its rows."""
         kinds = self.columns(ends=False)
         width = len(kinds)
         at = 2 + width + self._eof
@@ -253,7 +262,7 @@ class Replies:
 
 
 def _kind(definition: bytes) -> int:
-    """The type in a column's definition."""
+    """Return the type code from a column definition."""
     at = 0
     for _ in range(6):
         size, at = read_length(definition, at)

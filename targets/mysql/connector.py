@@ -1,4 +1,4 @@
-"""Adapter of mysql-connector-python, its implementation written in Python."""
+"""The adapter for the pure Python implementation of mysql-connector-python."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ _CHARSETS: Final = {"utf8mb3": "utf8"}
 
 
 def mysql_connector() -> Implementation:
-    """Its socket class opens one in memory; everything else is as its users have it."""
+    """Return the adapter for mysql-connector-python.
+
+    Only its socket is replaced, with an in-memory one.
+    """
     from mysql.connector import errors
     from mysql.connector.constants import FieldType
 
@@ -43,7 +46,7 @@ def mysql_connector() -> Implementation:
         except errors.Error as refused:
             error = type(refused).__name__
         except (ValueError, UnicodeError) as refused:
-            # Values that are not of their column's type: it documents ValueError for those.
+            # The library documents ValueError for values that do not match their column's type.
             if not _converting(refused):
                 raise
             error = "ValueError"
@@ -59,7 +62,7 @@ def mysql_connector() -> Implementation:
         reserves_bytes=2 * PACKET_BYTES,
         converts=frozenset({"row_to_python", "_parse_binary_values"}),
         modules=("mysql.connector",),
-        # Its marks are not those of Python's operator for formatting: nothing else is replaced.
+        # It substitutes placeholders without Python's % operator, so %% is left unchanged.
         percent="%%",
     )
 
@@ -81,7 +84,7 @@ def _settings(options: Options) -> dict[str, Any]:
 
 
 def _converting(error: BaseException) -> bool:
-    """Whether the error comes from the conversion of values, which documents it."""
+    """Return whether the error was raised while converting values, where it is documented."""
     place = error.__traceback__
     names = []
     while place is not None:
@@ -91,7 +94,7 @@ def _converting(error: BaseException) -> bool:
 
 
 def _drop(connection: Any) -> None:
-    """Forget the socket; nobody says goodbye."""
+    """Detach the socket without sending a quit command."""
     socket = getattr(connection, "_socket", None)
     if socket is not None:
         socket.sock = None
@@ -103,7 +106,7 @@ def _play(connection: Any, replies: int, results: Results, errors: type[Exceptio
     prepares = options.command == "prepare"
     cursor = connection.cursor(prepared=True) if prepares and replies else None
     values = SETS[options.parameters % len(SETS)]
-    # It knows its statement again by the object, not by the text.
+    # The cursor recognizes its prepared statement by object identity, not by text.
     statement = "SELECT " + ",".join(["%s"] * len(values))
     for number in range(max(1, replies - 1) if prepares and replies else replies):
         try:
@@ -120,7 +123,7 @@ def _play(connection: Any, replies: int, results: Results, errors: type[Exceptio
 
 
 def _recover(connection: Any) -> None:
-    """After the server's error, nothing is left to read."""
+    """Clear the `unread_result` flag, because nothing is left to read after a server error."""
     if getattr(connection, "unread_result", False):
         connection.unread_result = False
 
@@ -142,7 +145,10 @@ def _command(connection: Any, number: int, results: Results) -> None:
 
 
 def _results(cursor: Any, query: str) -> Iterator[int]:
-    """Numbers of the results; releases before 9.2 give them of `execute(multi=True)` only."""
+    """Execute a query and yield the index of each result.
+
+    Releases before 9.2 only return multiple results from `execute(multi=True)`.
+    """
     if "multi" in inspect.signature(cursor.execute).parameters:
         yield from (index for index, _ in enumerate(cursor.execute(query, multi=True)))
         return

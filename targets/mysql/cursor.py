@@ -1,4 +1,4 @@
-"""A place in a payload, from which the second reading of the protocol takes what comes next."""
+"""A read position in a payload, used by the independent protocol parser in `scan.py`."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import struct
 
 
 class Malformed(Exception):
-    """These bytes are no packet of the kind that must come here."""
+    """The bytes are not a valid packet of the type that the protocol requires here."""
 
 
 class Cursor:
-    """A place in a payload."""
+    """A read position in a payload."""
 
     __slots__ = ("at", "data")
 
@@ -19,7 +19,7 @@ class Cursor:
         self.at = at
 
     def take(self, size: int) -> bytes:
-        """Exactly so many bytes."""
+        """Read exactly `size` bytes, or raise Malformed."""
         end = self.at + size
         if end > len(self.data):
             raise Malformed("the payload ends early")
@@ -27,11 +27,11 @@ class Cursor:
         return taken
 
     def number(self, size: int) -> int:
-        """An unsigned number, little-endian."""
+        """Read an unsigned little-endian integer."""
         return int.from_bytes(self.take(size), "little")
 
     def counted(self) -> int:
-        """A length-encoded number that is not NULL."""
+        """Read a length-encoded integer, which must not be NULL."""
         if self.at >= len(self.data):
             raise Malformed("the payload ends early")
         first = self.data[self.at]
@@ -44,18 +44,18 @@ class Cursor:
         return self.number(width)
 
     def string(self) -> bytes:
-        """A length-encoded string."""
+        """Read a length-encoded string."""
         return self.take(self.counted())
 
     def fields(self, layout: struct.Struct) -> tuple[int, ...]:
-        """Numbers of fixed widths, one behind the other."""
+        """Read consecutive fixed-width integers."""
         return layout.unpack(self.take(layout.size))
 
     def rest(self) -> bytes:
-        """All that is left."""
+        """Read all remaining bytes."""
         return self.take(len(self.data) - self.at)
 
     def end(self) -> None:
-        """Malformed if something is left."""
+        """Raise Malformed if any bytes remain."""
         if self.at != len(self.data):
             raise Malformed("bytes are left over")

@@ -1,10 +1,12 @@
-"""The input of client checks: how a client connects, and the packets that its server sends.
+"""The input format of the client checks: connection options and the packets that the server sends.
 
-Four bytes of options, then packets: three bytes of length (little-endian), one more byte, payload.
-The last packet may be cut short. Sequence numbers are the server's business, so that packets can
-be left out and moved; the fourth byte says instead how the payload grows (`GROWTH`), so that an
-input of a few bytes can mean a packet beyond 16 MiB. With the option `numbered` the packets are
-sent as they are, the fourth byte is the sequence number.
+A decoded input is called a dialog. It has four option bytes, followed by packets. Each packet has
+three length bytes (little-endian), a fourth byte and a payload. The last packet may be truncated.
+
+The server assigns sequence numbers itself, so that mutations can delete and move packets. The
+fourth byte instead selects padding for the payload (`GROWTH`), which lets a short input describe a
+packet larger than 16 MiB. With the option `numbered`, packets are sent unchanged and the fourth
+byte is the sequence number.
 """
 
 from __future__ import annotations
@@ -19,22 +21,27 @@ from typing import Any, Final
 OPTIONS_BYTES: Final = 4
 HEADER_BYTES: Final = 4
 HEADER: Final = struct.Struct("<I")
-"""Header of a packet as one number: 24 bits of length, then its fourth byte."""
+"""A packet header as one integer: 24 bits of length, then the fourth byte."""
 MAX_PAYLOAD: Final = 0xFFFFFF
-"""A payload of this length or more goes on in the next packet."""
+"""The payload length at which a payload continues in the next packet."""
 COMMANDS: Final = ("query", "stream", "prepare", "fetch-some", "ping", "dictionary", "early", "raw")
-"""What the client does: buffered query, unbuffered query, prepared statement, a query of which it
-fetches row by row, ping, rows as dictionaries, an unbuffered query that is closed after one row,
-a query whose values are not converted."""
+"""The ways in which the client can be used.
+
+In order: a buffered query, an unbuffered query, a prepared statement, a query fetched a few rows at
+a time, a ping, rows as dictionaries, an unbuffered query that is closed after one row, and a query
+whose values are not converted.
+"""
 CHARSETS: Final = ("utf8mb4", "latin1", "utf8mb3", "ascii", "gbk", "cp932", "big5", "utf8")
 PLUGINS: Final = ("mysql_native_password", "caching_sha2_password")
 _FILLER: Final = bytes(range(ord("a"), ord("z")))
-"""Its length has no common divisor with block sizes, so that no shift goes unseen."""
+"""The padding pattern. Its length is coprime with block sizes, so that any shift is detected."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Growth:
-    """Append a length-encoded string: of `value` bytes, or so that the payload has `total`."""
+    """Padding by a length-encoded string of `value` bytes, or up to a payload size of `total`
+    bytes.
+    """
 
     value: int = -1
     total: int = -1
@@ -49,39 +56,41 @@ GROWTH: Final = (
     *(Growth(total=size) for size in (MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1)),
     Growth(total=2 * MAX_PAYLOAD),
 )
-"""What the fourth byte of a packet means; values beyond the table mean nothing."""
+"""The padding for each value of a packet's fourth byte. Larger values add no padding."""
 LARGE: Final = len(GROWTH) - 7
-"""From here on a growth makes packets of 16 MiB."""
+"""The first index in `GROWTH` that produces packets of about 16 MiB or more."""
 _LARGE: Final = frozenset(range(LARGE, len(GROWTH)))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Options:
-    """How the client connects and what it does."""
+    """The options that determine how the client connects and which commands it sends."""
 
     own_start: bool = False
-    """The packets begin with the greeting; otherwise a good greeting comes before them."""
+    """Whether the input supplies the greeting and login packets; otherwise valid ones are sent."""
     numbered: bool = False
-    """Packets are sent as they are, in one piece, with the sequence numbers they have."""
+    """Whether the packets are sent unchanged and all at once, with their own sequence numbers."""
     deprecate_eof: bool = False
-    """The server offers to end results with OK packets instead of EOF packets."""
+    """Whether the server offers to end results with OK packets instead of EOF packets."""
     attributes: bool = False
-    """The server offers query attributes."""
+    """Whether the server offers query attributes."""
     plugin: str = PLUGINS[0]
     long_names: bool = False
-    """The client connects with a user, database and program name that are long."""
+    """Whether the client connects with long user, database and program names."""
     charset: str = CHARSETS[0]
     upper: bool = False
-    """The name of the character set is written in capitals, which means the same to MySQL."""
+    """Whether the character set name is in upper case, which MySQL treats the same."""
     debug: bool = False
-    """The client tells what it does on stdout, if it can."""
+    """Whether the client's debug output is switched on, if it has any."""
     command: str = COMMANDS[0]
     parameters: int = 0
-    """Which parameters a prepared statement is executed with; see `parameters.SETS`."""
+    """The index of the parameters for a prepared statement in `parameters.SETS`."""
 
     @classmethod
     def read(cls, data: bytes) -> Options:
-        """From four bytes; any mean something, missing ones are zero.
+        """Decode the four option bytes.
+
+        Every value is valid, and missing bytes count as zero.
 
         >>> Options.read(bytes([1, 0, 2])).command
         'prepare'
@@ -103,37 +112,40 @@ class Options:
 
     @property
     def charset_name(self) -> str:
-        """The character set as a client of PyMySQL's family is told of it."""
+        """The character set name as it is passed to PyMySQL and the clients derived from it."""
         name = "utf8" if self.charset == "utf8mb3" else self.charset
         return name.upper() if self.upper else name
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Packet:
-    """One record of the input."""
+    """One packet of the input."""
 
     payload: bytes
     fourth: int = 0
     claimed: int = -1
-    """Length in its header where the payload is cut short; -1: the payload's own."""
+    """The length in the header if the payload is truncated, and otherwise -1."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Dialog:
-    """What an input means."""
+    """A decoded input: the client's options and the server's packets."""
 
     options: Options
     packets: tuple[Packet, ...]
     stream: bytes = b""
-    """All bytes that the peer sends, for subjects to which packets mean nothing."""
+    """All bytes that the peer sends, for subjects that do not work with packets."""
     scanned: dict[int, Any] = dataclasses.field(
         default_factory=dict, init=False, repr=False, compare=False
     )
-    """First packet → what `scan.replies` has read from there on."""
+    """A cache of the results of `scan.replies`, keyed by the index of the first packet."""
 
     @classmethod
     def read(cls, data: bytes, *, prepares: bool = True) -> Dialog:
-        """Any bytes are a dialog. A client that does not prepare statements queries instead."""
+        """Decode any bytes as a dialog.
+
+        If `prepares` is false, a plain query replaces the prepared statement.
+        """
         options = _options(data[:OPTIONS_BYTES], prepares)
         packets = _packets(data)
         if _has_large(packets):
@@ -142,7 +154,7 @@ class Dialog:
 
     @property
     def large(self) -> bool:
-        """Whether a packet beyond 16 MiB is in it."""
+        """Whether the dialog contains a packet of about 16 MiB or more."""
         return _has_large(self.packets)
 
 
@@ -153,15 +165,15 @@ def _options(data: bytes, prepares: bool) -> Options:
         return options
     if not prepares:
         return dataclasses.replace(options, command="query")
-    # Parameters are text of any kind, which few character sets have.
+    # Parameters contain arbitrary Unicode text, which few character sets can encode.
     return dataclasses.replace(options, charset=CHARSETS[0])
 
 
 def _packets(data: bytes) -> list[Packet]:
-    """The records of an input, which begin behind its options."""
+    """Return the packets that follow the option bytes of an input."""
     found = []
     at, end = OPTIONS_BYTES, len(data)
-    padded = data + bytes(HEADER_BYTES)  # the last header may be cut short
+    padded = data + bytes(HEADER_BYTES)  # the last header may be truncated
     while at < end:
         (header,) = HEADER.unpack_from(padded, at)
         start, length = at + HEADER_BYTES, header & MAX_PAYLOAD
@@ -184,16 +196,16 @@ def _has_large(packets: Iterable[Packet]) -> bool:
 
 
 def may_be_large(data: bytes) -> bool:
-    """Whether an input may hold a packet beyond 16 MiB.
+    """Return whether this input is allowed to contain a packet of 16 MiB.
 
-    Such a packet costs a tenth of a second, a hundred times as much as others: one of eight inputs
-    may, so that a search which likes them does not spend all its time on them.
+    Such a packet takes a tenth of a second, a hundred times as long as others. Only one input in
+    eight may have one, so that the fuzzer cannot spend all its time on them.
     """
     return zlib.crc32(data) % 8 == 0
 
 
 def enlarged(data: bytes) -> bytes:
-    """The same input but for its last byte of options, such that it may."""
+    """Return the input with its last option byte changed so that `may_be_large` is true."""
     for byte in range(256):
         found = data[: OPTIONS_BYTES - 1] + bytes([byte]) + data[OPTIONS_BYTES:]
         if may_be_large(found):
@@ -202,7 +214,7 @@ def enlarged(data: bytes) -> bytes:
 
 
 def _one_large(packets: list[Packet], allowed: bool) -> None:
-    """Take the growth from each large packet; the first one keeps it if that is `allowed`."""
+    """Remove the padding from all large packets. The first one keeps it if `allowed` is true."""
     for index, packet in enumerate(packets):
         if _is_large(packet):
             if not allowed:
@@ -211,7 +223,7 @@ def _one_large(packets: list[Packet], allowed: bool) -> None:
 
 
 def write(options: bytes, packets: list[tuple[bytes, int]]) -> bytes:
-    """The input for four bytes of options and payloads, each with its fourth byte.
+    """Encode an input from four option bytes and a list of (payload, fourth byte) pairs.
 
     >>> write(bytes(4), [(b"abc", 0)])
     b'\\x00\\x00\\x00\\x00\\x03\\x00\\x00\\x00abc'
@@ -223,7 +235,7 @@ def write(options: bytes, packets: list[tuple[bytes, int]]) -> bytes:
 
 
 def grown(packet: Packet) -> bytes:
-    """The payload after its growth."""
+    """Return the packet's payload with its padding applied."""
     if not 0 < packet.fourth < len(GROWTH):
         return packet.payload
     return _large(packet) if _is_large(packet) else _grown(packet)
@@ -249,7 +261,7 @@ def _prefix_bytes(size: int) -> int:
 
 @functools.lru_cache(maxsize=4)
 def _filling(size: int) -> bytes:
-    """A length-encoded string of letters."""
+    """Return a length-encoded string of `size` letters."""
     head = {1: b"", 3: b"\xfc", 4: b"\xfd", 9: b"\xfe"}[_prefix_bytes(size)]
     width = {1: 1, 3: 2, 4: 3, 9: 8}[_prefix_bytes(size)]
     letters = (_FILLER * (size // len(_FILLER) + 1))[:size]

@@ -1,8 +1,10 @@
-"""Check: every value given as a parameter becomes one SQL literal (or a list of them), its own.
+"""The check `escape`: each parameter becomes exactly one SQL literal, or list of literals, with its
+value.
 
-The statements that a client sends are read by `literals/lexer.py`, which knows no client. Around
-the values they must be what the user wrote, and each value must be a literal that means it. What
-goes wrong is told of the one value, charset and call that it takes, as the rest is chance.
+`literals/lexer.py`, which is independent of all clients, parses the statements that a client sends.
+The text around the literals must be the application's query. A failure is named after the single
+value, character set and call that are needed to trigger it, because the rest of the input is
+incidental.
 """
 
 from __future__ import annotations
@@ -38,11 +40,14 @@ PLAIN: Final = (
     *(type(None), bool, int, float, str, bytes, decimal.Decimal),
     *(datetime.datetime, datetime.date, datetime.time, datetime.timedelta),
 )
-"""Types that PEP 249 expects every client to take; others may be refused."""
+"""The types that PEP 249 expects every client to accept. Other types may be rejected."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a parameter is not one literal with its value; undocumented errors escape."""
+    """Raise Violation if a parameter is not sent as one literal with its value.
+
+    Undocumented errors propagate.
+    """
     if subject.connect is None:
         return
     case = read(data)
@@ -59,17 +64,20 @@ _SHAPES: Final[tuple[Callable[[object], object], ...]] = (
     lambda leaf: {leaf},
     lambda leaf: (leaf,),
 )
-"""What a value can be in; a client may take tuples and no lists."""
+"""The containers in which a single value is retried; a client may accept tuples but not lists."""
 
 
 def _alone(subject: Implementation, case: Case) -> tuple[Case, Wrong] | None:
-    """The first value that goes wrong also without the others, and how."""
+    """Find the first value that also fails on its own.
+
+    Return its case and failure, or None if there is no such value.
+    """
     leaves = [leaf for row in case.rows for value in row for leaf in _leaves(value)]
     for shape in _SHAPES:
         for leaf in leaves:
             try:
                 rows = ((shape(leaf),),)
-            except TypeError:  # no set can hold it
+            except TypeError:  # the value is unhashable
                 continue
             alone = dataclasses.replace(case, rows=rows, call=Call.EXECUTE, wording=0)
             wrong = _wrong(subject, alone)
@@ -79,7 +87,10 @@ def _alone(subject: Implementation, case: Case) -> tuple[Case, Wrong] | None:
 
 
 def _leaves(value: object) -> Iterator[object]:
-    """What is inside of containers; a dict is one thing, as no literal can hold it."""
+    """Yield the values in nested containers.
+
+    A dict counts as one value, because it has no literal form.
+    """
     if isinstance(value, (list, tuple, set, frozenset)) and not isinstance(value, time.struct_time):
         for item in value:
             yield from _leaves(item)
@@ -88,7 +99,7 @@ def _leaves(value: object) -> Iterator[object]:
 
 
 def _wrong(subject: Implementation, case: Case) -> Wrong | None:
-    """What is wrong with the statements sent for a case."""
+    """Run a case and return what is wrong with the statements that were sent, or None."""
     opened = _open(subject, case)
     if opened is None:
         return None
@@ -111,9 +122,11 @@ def _wrong(subject: Implementation, case: Case) -> Wrong | None:
 
 
 def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
-    """What it takes, beside the value, to go wrong so: the fewest of charset, mode and call.
+    """Return a suffix that names the fewest conditions (character set, mode, call) that the failure
+    needs.
 
-    What else goes wrong with fewer of them is another bug, and would name this one wrongly.
+    A different failure under fewer conditions is a separate bug, so it does not count as a
+    reproduction.
     """
     parts: dict[str, dict[str, Any]] = {
         "by executemany" if case.call in (Call.ROWS, Call.MANY) else "by callproc": {
@@ -135,11 +148,11 @@ def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
 
 
 _sessions: Final[dict[tuple[str, str, bool, bool], tuple[Polite, Session] | None]] = {}
-"""Connections kept from input to input; one that raised is made anew."""
+"""Connections that are reused across inputs. A connection is replaced after it raises an error."""
 
 
 def _drop(key: tuple[str, str, bool, bool]) -> None:
-    """Close a connection that is kept."""
+    """Close and forget a cached connection."""
     kept = _sessions.pop(key, None)
     if kept is not None:
         kept[1].close()
@@ -156,7 +169,9 @@ def _key(subject: Implementation, case: Case) -> tuple[str, str, bool, bool]:
 
 
 def _open(subject: Implementation, case: Case) -> tuple[Polite, Session] | None:
-    """A connection with the server's notes; None where the client does not know the charset."""
+    """Return the in-memory server and a connection to it, or None if the client lacks the character
+    set.
+    """
     key = _key(subject, case)
     if key not in _sessions:
         assert subject.connect is not None, "checked before"
@@ -185,14 +200,17 @@ def _call(session: Session, case: Case) -> None:
 
 
 def _rows(case: Case) -> list[tuple[object, ...]]:
-    """The rows, all as wide as the first."""
+    """Return the rows, each padded with None or truncated to the width of the first."""
     width = len(case.rows[0])
     return [(*row, *(None,) * (width - len(row)))[:width] for row in case.rows]
 
 
 def _procedure(case: Case) -> tuple[str, tuple[object, ...]]:
-    """Its name, the first value where that is a text, and its arguments."""
-    # Containers are left out: some clients take a pair as value and type of an argument.
+    """Return the procedure's name and arguments.
+
+    The first value is used as the name if it is a suitable string.
+    """
+    # Containers are omitted, because some clients treat a pair as an argument's value and type.
     arguments = tuple(value for value in case.rows[0] if not isinstance(value, CONTAINERS))
     if (
         arguments
@@ -205,7 +223,8 @@ def _procedure(case: Case) -> tuple[str, tuple[object, ...]]:
 
 
 def _refusal(case: Case, error: BaseException) -> Wrong | None:
-    """Whether it is wrong that the client refuses."""
+    """Return a failure if the client was wrong to reject the case with `error`, and otherwise
+    None."""
     values = [value for row in _rows(case) for value in row]
     if not isinstance(error, (Refused, TypeError, UnicodeError)):
         place = "parameters" if case.call is not Call.PROCEDURE else "name of a procedure"
@@ -244,7 +263,7 @@ def _is_in(text: str, codec: str) -> bool:
 
 
 def _read(case: Case, lexer: Lexer, statements: Sequence[bytes], percent: str) -> None:
-    """Read all that was sent; Wrong."""
+    """Parse all statements that were sent, and raise Wrong if they do not match the case."""
     if case.call is Call.PROCEDURE:
         _read_procedure(case, lexer, statements)
         return
@@ -266,7 +285,7 @@ def _read(case: Case, lexer: Lexer, statements: Sequence[bytes], percent: str) -
 def _read_statement(
     wording: wordings.Wording, rows: Iterator[Sequence[object]], lexer: Lexer, data: bytes
 ) -> int:
-    """Read one statement; how many of the rows were in it."""
+    """Parse one statement and return the number of rows that it contains."""
     at = _expect(wording.prefix, data, 0)
     count = 0
     while True:
@@ -303,7 +322,10 @@ _FIRST: Final = object()
 
 
 def _expect(text: str, data: bytes, at: int, value: object = _FIRST) -> int:
-    """Where the user's own text ends; `value` is what stands in front of it."""
+    """Match the application's own `text` at `at` and return its end.
+
+    `value` is the preceding parameter, which a mismatch is blamed on.
+    """
     wanted = text.strip().encode("ascii")
     start = skip_blanks(data, at)
     if data.startswith(wanted, start):
@@ -328,7 +350,7 @@ def _read_procedure(case: Case, lexer: Lexer, statements: Sequence[bytes]) -> No
 
 
 def _read_settings(arguments: Sequence[object], lexer: Lexer, statements: Sequence[bytes]) -> None:
-    """The arguments of a procedure, which become variables before it is called."""
+    """Parse the SET statements that store a procedure's arguments in variables before the call."""
     pending = list(arguments)
     for statement in itertools.takewhile(lambda text: text.startswith(b"SET "), statements):
         at = _expect("SET ", statement, 0)

@@ -1,8 +1,9 @@
-"""Check: events of the binary log that the farm built are read back with the same values.
+"""The check `events`: generated binary log events are decoded to the values that they were built
+from.
 
-An input is decisions (`binlog/choices.py`): first whether events carry checksums, whether there is
-a table with rows or an event of another kind, and whether the bytes are damaged on the way. Of a
-damaged event only this is wanted: an end, and no checksum that is called right.
+An input is a sequence of decisions (`binlog/choices.py`). The first ones select whether events have
+checksums, whether the bytes are corrupted, and whether the event is a row event. For a corrupted
+event, the parser only has to terminate and must not accept a wrong checksum.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ MISSING: Final = object()
 
 
 def check(data: bytes, subject: Reader) -> None:
-    """Violation when a value differs; what is no documented error escapes."""
+    """Raise Violation if a decoded value is wrong. Undocumented errors propagate."""
     choices = Choices(data)
     setting = _setting(choices)
     try:
@@ -39,8 +40,11 @@ def check(data: bytes, subject: Reader) -> None:
 
 
 def _setting(choices: Choices) -> Setting:
-    """How events are written and read. Each part takes one byte, whatever the others are: so a
-    setting that does not matter can be made the usual one without moving what follows."""
+    """Draw the options with which events are written and read.
+
+    Each option always consumes one byte, so an irrelevant option can be reset to its default
+    without shifting the later decisions.
+    """
     checksum = not choices.chance(0.2)
     verified = choices.chance(0.3) and checksum
     extra = choices.choice((*(0,) * 36, 1, 2, 4, 13))
@@ -48,7 +52,7 @@ def _setting(choices: Choices) -> Setting:
 
 
 def _how(data: bytes, subject: Reader, setting: Setting, oracle: str) -> str:
-    """What of the setting it takes, in words: the least that gives the same violation."""
+    """Return a suffix that describes the simplest setting that reproduces the violation."""
     usual = Setting(checksum=True, verified=False)
     checked = dataclasses.replace(setting, extra=0)
     longer = dataclasses.replace(usual, extra=setting.extra)
@@ -65,7 +69,9 @@ def _words(setting: Setting) -> str:
 
 
 def _violated(data: bytes, subject: Reader, setting: Setting) -> str:
-    """What is violated by an input in another setting than its own; empty: nothing is."""
+    """Run an input with a different setting, and return the key of its violation, or "" if there is
+    none.
+    """
     choices = Choices(data)
     _setting(choices)
     try:
@@ -73,7 +79,7 @@ def _violated(data: bytes, subject: Reader, setting: Setting) -> str:
     except Violation as violation:
         return violation.oracle
     except Exception:
-        # Another crash of that setting is found, and told, by another input.
+        # This is a different crash, which another input will find and report.
         return ""
     return ""
 
@@ -126,12 +132,15 @@ def _exchange_rows(subject: Reader, table: Table, setting: Setting, damage: Choi
 
 
 def _told(event: Event, package: str, read: Callable[[], Any]) -> Any:
-    """What `read` gives. An error for a sound event is told by the kind of event and the place in
-    the library that knew of it, as all of them end in the same few lines that take bytes."""
+    """Return `read()`, and turn any exception into a Violation.
+
+    The violation is named after the event type and the innermost library function outside the
+    packet module, because all such errors are raised by the same few lines that read bytes.
+    """
     try:
         return read()
     except Exception as error:
-        # Whatever is raised for a sound event is a crash: no error is documented for it.
+        # No error is documented for a valid event, so every exception is a crash.
         frames = [
             frame.f_code.co_qualname
             for frame, _line in traceback.walk_tb(error.__traceback__)
@@ -147,7 +156,10 @@ def _told(event: Event, package: str, read: Callable[[], Any]) -> Any:
 def _read_damaged(
     data: bytes, damage: Choices, read: Callable[[bytes], Any], subject: Reader
 ) -> None:
-    """The header stays, as servers send it whole; what follows is changed or cut."""
+    """Corrupt or truncate the body of an event and parse it.
+
+    The header is kept, because servers always send it whole.
+    """
     body = bytearray(data[19:])
     for _ in range(damage.choice((1, 1, 2, 5))):
         if body:
@@ -159,7 +171,7 @@ def _read_damaged(
         event = read(changed)
         getattr(event, "rows", None)
     except Exception as error:
-        # Among what is accepted of a damaged event is a bare Exception, which PyMySQL raises.
+        # PyMySQL raises a bare Exception for some corrupted events, so that is accepted too.
         if type(error) is Exception or isinstance(error, subject.errors):
             return
         raise
@@ -174,7 +186,7 @@ def _require_checksum(event: Event, read: Any) -> None:
 
 
 def _dumped(event: Event, package: str, read: Any) -> str:
-    """What the library shows of the event to a person."""
+    """Return the text that the library's `dump()` prints for the event."""
     shown = io.StringIO()
     with contextlib.redirect_stdout(shown):
         _told(event, package, read.dump)
@@ -182,7 +194,7 @@ def _dumped(event: Event, package: str, read: Any) -> str:
 
 
 def _require_dumped(table: Table, text: str) -> None:
-    """Short words and numbers of rows are shown as they are."""
+    """Require that every integer in the rows appears in the output of `dump()`."""
     rows = table.rows.fields["rows"]
     assert isinstance(rows, list), "drawn as a list"
     for row in rows:
@@ -195,7 +207,10 @@ def _require_dumped(table: Table, text: str) -> None:
 
 
 def _require_fields(event: Event, read: Any) -> None:
-    """Fields that this release does not offer are passed over."""
+    """Require that each field has the expected value.
+
+    Fields that this release lacks are skipped.
+    """
     for name, wanted in event.fields.items():
         found = _field(read, name)
         if found is not MISSING and not same(found, wanted):
@@ -240,7 +255,8 @@ def _require_row(table: Table, row: dict[str, object], values: dict[str, object]
 
 
 def _described(column: Column, wanted: object) -> str:
-    """A word for the value, the same for all that an encoding treats alike."""
+    """Return a description of a value that is shared by all values that are encoded the same
+    way."""
     words = [column.kind]
     if isinstance(wanted, datetime.timedelta):
         words.insert(0, "negative" if wanted.days < 0 else "positive")
@@ -253,7 +269,10 @@ def _described(column: Column, wanted: object) -> str:
 
 
 def same(found: object, wanted: object) -> bool:
-    """Equal, where bytes stand for the same text in documents, and in type."""
+    """Return whether a decoded value equals the expected one.
+
+    Bytes equal their UTF-8 text, and a bool only equals a bool.
+    """
     if isinstance(wanted, dict) and isinstance(found, dict):
         mine = {_text(key): value for key, value in found.items()}
         return set(mine) == set(wanted) and all(same(mine[key], wanted[key]) for key in wanted)

@@ -1,4 +1,6 @@
-"""What a dialog must come to, by the second reading of the protocol and a client's own words."""
+"""Computes the answers that a client must return for a dialog, from `scan.py` and the client's
+rules.
+"""
 
 from __future__ import annotations
 
@@ -10,20 +12,24 @@ from fuzzfarm.targets.mysql.answers import Answer
 from fuzzfarm.targets.mysql.dialog import Dialog, Options
 
 TIMEOUTS: Final = (1969, 3024)
-"""The statement took too long: MariaDB's and MySQL's number for it."""
+"""The error codes with which MariaDB and MySQL report that a statement timed out."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Expected:
-    """Answers in order."""
+    """The answers that a client must return, in order."""
 
     answers: tuple[Answer, ...]
     settled: bool
-    """Nothing but these answers; otherwise, these and then whatever the client makes of it."""
+    """Whether exactly these answers are required.
+
+    Otherwise the client may also fail or return more.
+    """
 
 
 def expect(dialog: Dialog, *, rules: meaning.Rules) -> Expected | None:
-    """None where nothing is said: the dialog brings its own start."""
+    """Return the expected answers, or None if the dialog has its own handshake or sequence
+    numbers."""
     options = dialog.options
     if options.own_start or options.numbered:
         return None
@@ -46,7 +52,7 @@ def expect(dialog: Dialog, *, rules: meaning.Rules) -> Expected | None:
             if index == 0 or options.command != "early":
                 answers.append(answer)
             if options.command == "prepare" and len(reply.results) > 1:
-                # No client reads further results of prepared statements.
+                # No client returns the additional results of a prepared statement.
                 return Expected(tuple(answers), settled=False)
     if options.command == "prepare" and not answers:
         sound = False
@@ -54,10 +60,11 @@ def expect(dialog: Dialog, *, rules: meaning.Rules) -> Expected | None:
 
 
 def _fails(result: scan.Result) -> bool:
-    """Whether what a client did not ask for is an error: it may report it or not.
+    """Return whether a result is an error.
 
-    That is what follows the first result, where the user is given no other: a client that reads
-    on before it answers (asyncmy's prepared statements) has an error to raise and no answer.
+    A client may or may not report an error in a result that the application does not ask for. A
+    client that reads ahead, as asyncmy does for prepared statements, raises it instead of returning
+    the first result.
     """
     return _reported(result) is not None
 
@@ -82,7 +89,9 @@ def _answer(result: scan.Result, options: Options, rules: meaning.Rules) -> Answ
 
 
 def _times_out(result: scan.Table, rules: meaning.Rules) -> bool:
-    """Whether the error behind the rows is a time-out, which is no affair of the next statement."""
+    """Return whether the rows end in a timeout error that the client must not raise for the next
+    statement.
+    """
     failed = result.failed
     return (
         rules.timeouts_left
@@ -94,14 +103,14 @@ def _times_out(result: scan.Table, rules: meaning.Rules) -> bool:
 
 
 def keeps_protocol(dialog: Dialog) -> bool:
-    """Whether all packets keep to the protocol, whatever the values in them."""
+    """Return whether all packets follow the protocol, regardless of the values in them."""
     if dialog.options.own_start or dialog.options.numbered:
         return False
     return all(reply.complete for reply in scan.replies(dialog, 0))
 
 
 def _sound(result: scan.Result, answer: Answer, options: Options, rules: meaning.Rules) -> bool:
-    """Whether no client has a reason to refuse any part of the result, even what it skips."""
+    """Return whether the whole result is valid, including any parts that the client skips."""
     if _stateless(result):
         return False
     if isinstance(result, scan.Table):
@@ -110,7 +119,10 @@ def _sound(result: scan.Result, answer: Answer, options: Options, rules: meaning
 
 
 def _stateless(result: scan.Result) -> bool:
-    """An error as proxies send it; clients may refuse it, but not misread it."""
+    """Return whether the result is an error without an SQL state, as proxies send it.
+
+    Clients may reject such an error, but must not misread it.
+    """
     failed = _reported(result)
     return failed is not None and not failed.state
 

@@ -1,7 +1,7 @@
-"""Grammar of dialogs: what a server says, mostly as it should be, and how to change an input.
+"""Generates and mutates dialogs, in which the server's packets are mostly valid.
 
-`build` makes a dialog from nothing, `mutate` changes one, `strategy` makes the same dialogs as
-Hypothesis choices, and `tokens` cuts an input where a minimizer may leave pieces out.
+`build` generates a new dialog, `mutate` changes an existing one, and `tokens` splits an input into
+the parts that the minimizer may remove.
 """
 
 from __future__ import annotations
@@ -28,18 +28,18 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 Record = tuple[bytes, int]
-"""Payload and fourth byte."""
+"""A packet's payload and the fourth byte of its header."""
 OK: Final = b"\0\0\0\x02\0\0\0"
 _STATUSES: Final = (2, 0, 3, 2, 0x22, 0x4002, 0x200, 0x102)
 _TIMED_OUT: Final = (b"\xff\xd0\x0b#HY000too long", b"\xff\xb1\x07#70100too long")
 _LARGE_CHANCE: Final = 0.004
-"""Dialogs with packets of 16 MiB: each takes as long as a hundred others."""
+"""The chance of a 16 MiB packet. It is low because each takes as long as a hundred other inputs."""
 _NUMBERS: Final = (0, 1, 250, 251, 252, 65535, 65536, (1 << 24) - 1, 1 << 24, (1 << 64) - 1)
 _BYTES: Final = (0, 1, 2, 250, 251, 252, 253, 254, 255, 9, 10, 35, 127, 128)
 
 
 def build(draw: Draw) -> bytes:
-    """A dialog that a good server could have."""
+    """Generate a dialog that a well-behaved server could produce."""
     options = _options(draw)
     read = Options.read(options)
     records = _start(draw) if read.own_start else []
@@ -63,7 +63,7 @@ def _options(draw: Draw) -> bytes:
 
 
 def _start(draw: Draw) -> list[Record]:
-    """A greeting and what follows until the login is over."""
+    """Generate a greeting and the remaining packets of the login."""
     options = Options(plugin=draw.choice(("mysql_native_password", "caching_sha2_password")))
     hello = greeting(options)
     if draw.chance(0.3):
@@ -84,7 +84,7 @@ def _start(draw: Draw) -> list[Record]:
 
 
 def _reply(draw: Draw, options: Options) -> list[Record]:
-    """The reply to one command, of one or more results."""
+    """Generate the reply to one command, with one or more results."""
     if options.command == "ping":
         return [(_ok(draw, 2), 0) if not draw.chance(0.2) else (_error(draw), 0)]
     records: list[Record] = []
@@ -129,8 +129,11 @@ def _eof(status: int, warnings: int = 0) -> Record:
 
 
 def _width(draw: Draw) -> int:
-    """Number of columns: mostly one, so that a failure is about that type alone; sometimes around
-    the widths of the NULL bits and of the length."""
+    """Draw a number of columns.
+
+    It is usually one, so that a failure involves a single type. Other values lie near the size
+    boundaries of the NULL bitmap and of the length encoding.
+    """
     if draw.chance(0.6):
         return 1
     if draw.chance(0.05):
@@ -151,7 +154,8 @@ def _table(draw: Draw, status: int, *, binary: bool, left: bool) -> list[Record]
     if draw.chance(0.05):
         records.append((_error(draw), 0))
     elif left and draw.chance(0.15):
-        # Nobody waits for these rows any more, but the server says that they took too long.
+        # The client has abandoned these rows, but the server still reports that the query timed
+        # out.
         records.append((draw.choice(_TIMED_OUT), 0))
     else:
         records.append(_eof(status, draw.choice((0, 0, 0, 1, 65535))))
@@ -172,7 +176,9 @@ def _row(draw: Draw, kinds: list[cells.Kind], *, binary: bool) -> bytes:
 
 
 def _grown(draw: Draw, kinds: list[cells.Kind], row: bytes, *, binary: bool) -> Record:
-    """The row with another last value, of any size."""
+    """Return a text protocol row whose last value is padding of a random size, or the unchanged row
+    if that is impossible.
+    """
     if kinds[-1].type not in (252, 253, 254, 15, 249, 250, 251):
         return row, 0
     shorter = _row(draw, kinds[:-1], binary=False) if not binary else row
@@ -183,7 +189,7 @@ def _grown(draw: Draw, kinds: list[cells.Kind], row: bytes, *, binary: bool) -> 
 
 
 def _prepared(draw: Draw, parameters: int) -> list[Record]:
-    """The answer to a statement that is prepared."""
+    """Generate the reply to a prepare command."""
     from fuzzfarm.targets.mysql.parameters import SETS
 
     if draw.chance(0.05):
@@ -200,7 +206,7 @@ def _prepared(draw: Draw, parameters: int) -> list[Record]:
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """Change a dialog, or make a new one; never longer than `max_size`."""
+    """Return a mutated or new dialog of at most `max_size` bytes."""
     draw = drawing.from_random(rng)
     if len(data) <= OPTIONS_BYTES or draw.chance(0.2):
         made = build(draw)
@@ -216,7 +222,10 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 
 def read(data: bytes) -> tuple[bytes, list[Record]]:
-    """Options and records of an input; the rest of one that is cut short is its payload."""
+    """Return the option bytes and the packets of an input.
+
+    A truncated packet keeps the bytes that it has.
+    """
     records = []
     at = OPTIONS_BYTES
     while at + HEADER_BYTES <= len(data):
@@ -227,7 +236,7 @@ def read(data: bytes) -> tuple[bytes, list[Record]]:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """The options, then packet by packet; they join to `data`."""
+    """Split `data` into the option bytes and one token for each packet."""
     pieces = [data[:OPTIONS_BYTES]] if data else []
     at = OPTIONS_BYTES
     while at < len(data):

@@ -1,9 +1,12 @@
-"""Check: sets of global transaction numbers are what sets are, in text and in bytes.
+"""The check `gtids`: sets of global transaction IDs (GTIDs) obey set arithmetic and survive
+encoding.
 
-An input is decisions (`binlog/choices.py`): two sets of a few servers, which the library reads from
-text, writes, joins, takes apart and compares. Source: MySQL 8.0 Reference Manual, 19.1.3.1 (GTID
-sets); "Previous_gtids_log_event" for the bytes. Libraries document that they refuse to join sets
-that overlap.
+An input is a sequence of decisions (`binlog/choices.py`) that describes two sets. The library
+parses, encodes, adds, subtracts and compares them. Overlapping sets are not added, because the
+libraries document that they reject this.
+
+Source: MySQL 8.0 Reference Manual, 19.1.3.1 (GTID sets); "Previous_gtids_log_event" for the binary
+format.
 """
 
 from __future__ import annotations
@@ -25,31 +28,31 @@ SERVERS: Final = (
 EDGES: Final = (1, 2, 3, 5, 9, 10, 11, 99, 1 << 31, (1 << 63) - 10)
 _ONE: Final = re.compile(r"([0-9a-fA-F-]{36})((?::\d+(?:-\d+)?)+)")
 Ranges = tuple[tuple[int, int], ...]
-"""First and last number of each, in order, none beside another."""
+"""Inclusive (first, last) ranges that are sorted and neither overlap nor touch."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Gtids:
-    """What a library has for such sets."""
+    """A library's constructors and decoders for GTID sets."""
 
     one: Callable[[str], Any]
-    """Numbers of one server."""
+    """The constructor for the GTIDs of one server."""
     several: Callable[[Sequence[Any]], Any]
-    """A set of numbers of several servers."""
+    """The constructor for a set that covers several servers."""
     decode_one: Callable[[io.BytesIO], Any]
     decode: Callable[[io.BytesIO], Any]
 
 
 class Library(Protocol):
-    """A subject that may have such sets."""
+    """A subject that may support GTID sets."""
 
     @property
     def gtids(self) -> Gtids | None:
-        """None: it has none."""
+        """The subject's GTID functions, or None if it has none."""
 
 
 def check(data: bytes, subject: Library) -> None:
-    """Violation where a set has other numbers than it must; what is not documented escapes."""
+    """Raise Violation if a set has the wrong members. Undocumented errors propagate."""
     if subject.gtids is None:
         return
     choices = Choices(data)
@@ -60,7 +63,7 @@ def check(data: bytes, subject: Library) -> None:
 
 
 def _draw(choices: Choices) -> Ranges:
-    """One to four ranges."""
+    """Draw one to four ranges and merge them."""
     ranges = []
     for _ in range(choices.choice((1, 1, 2, 3, 4))):
         first = choices.choice(EDGES) + choices.integer(0, 3)
@@ -97,7 +100,7 @@ def _text(server: str, ranges: Sequence[tuple[int, int]]) -> str:
 
 
 def _read(text: str) -> dict[str, Ranges]:
-    """What a library's text means; Violation where it means nothing."""
+    """Parse a library's text form of a GTID set, or raise Violation if it is invalid."""
     found: dict[str, Ranges] = {}
     for part in filter(None, text.split(",")):
         match = _ONE.fullmatch(part.strip())

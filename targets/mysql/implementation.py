@@ -1,4 +1,4 @@
-"""What every check needs to know of a subject, and one conversation with it as plain data."""
+"""The interface between the checks and a subject, and the outcome of one connection."""
 
 from __future__ import annotations
 
@@ -11,47 +11,52 @@ from fuzzfarm.targets.mysql.gtids import Gtids
 from fuzzfarm.targets.mysql.memory.peer import Connect
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Outcome:
-    """What one connection came to, as plain values that compare equal when they mean the same."""
+    """The outcome of one connection, as plain values that can be compared."""
 
     events: tuple[object, ...] = ()
-    """Answers in order: `answers.Answer` for each result of a client, whatever fits a server."""
+    """The results in order. For a client, each is an `answers.Answer`."""
     error: str | None = None
-    """Class name of the documented error that ended it; None: it ended well."""
+    """The class name of the documented error that ended the connection, or None."""
     sent: bytes = b""
-    """All that the subject wrote to its peer."""
+    """All bytes that the subject sent to its peer."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """A subject of this target."""
+    """The adapter of one implementation under test."""
 
     name: str
     converse: Callable[[Dialog, Sequence[int]], Outcome]
-    """Play `dialog` on one fresh connection. The peer hands over so many bytes at a time (the
-    sizes are used in turn, over and over; none: all at once) and closes when it has no more.
-    Whatever is not a documented error escapes."""
+    """A function that plays a dialog on a new connection and lets undocumented errors propagate.
+
+    The peer delivers its bytes in chunks, cycling through the given sizes, or all at once if there
+    are none. It closes the connection when it has nothing left to send.
+    """
     read: Callable[[bytes], Dialog] = Dialog.read
-    """What an input means to this subject; servers and readers of files have their own."""
+    """The function that decodes an input for this subject."""
     expect: Callable[[Dialog], Expected | None] | None = None
-    """What a dialog must come to; None where the contract leaves it open."""
+    """A function that returns a dialog's expected answers, or None if they are unspecified."""
     reserves_bytes: int = 0
-    """Memory that it reserves for one packet before its bytes arrive, a declared exception."""
+    """The memory that the subject allocates for a packet before it arrives (a known deviation)."""
     fragile: bool = False
-    """It dies of malformed packets, a declared exception: three of four of them are left out, so
-    that there is time for others."""
+    """Whether malformed packets can kill the subject's process (a known deviation).
+
+    `packets` then skips three in four malformed inputs to leave time for the others.
+    """
     converts: frozenset[str] = frozenset()
-    """Functions of it that read the values of a row, by their last names."""
+    """The unqualified names of the subject's functions that convert the values of a row."""
     modules: tuple[str, ...] = ()
-    """Whose lines count as its work."""
+    """The modules whose executed lines count as the subject's work."""
     guide: Implementation | None = None
-    """A twin in Python that reads the same bytes, because C code gives no coverage."""
+    """A Python implementation that parses the same bytes, because compiled code gives no
+    coverage."""
     classify: Callable[[bytes], str] | None = None
-    """`read`, `write`, `begin` or `end` for the text of a statement."""
+    """A function that classifies a statement as `read`, `write`, `begin` or `end`."""
     connect: Connect | None = None
-    """A user's connection to a server in memory; None: it is no client."""
+    """A function that connects to an in-memory server, or None if the subject is not a client."""
     gtids: Gtids | None = None
-    """Its sets of global transaction numbers; None: it has none."""
+    """The subject's functions for GTID sets, or None if it has none."""
     percent: str = "%"
-    """What a doubled percent sign of a query with parameters is sent as."""
+    """The text that the subject sends for `%%` in a query with parameters."""

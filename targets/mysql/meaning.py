@@ -1,6 +1,7 @@
-"""What a value on the wire means in Python, by the column it is in and by the client's own rules.
+"""Computes the Python value that a client must return for a column value on the wire.
 
-Only what is documented is stated: `ANYTHING` is the answer where a value is not what MySQL sends.
+Only documented behavior is required. `ANYTHING` marks a result that is not documented, and
+`MALFORMED` a value that MySQL never sends.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ ENCODINGS: Final = {
     "cp932": "cp932",
     "big5": "big5",
 }
-"""What MySQL's names of character sets are in Python."""
+"""The Python codec for each MySQL character set."""
 _INTEGERS: Final = {1: "b", 2: "h", 13: "H", 3: "i", 9: "i", 8: "q"}
 _REALS: Final = {4: "<f", 5: "<d"}
 _DECIMALS: Final = (0, 246)
@@ -51,55 +52,64 @@ _CLOCK_TEXT: Final = re.compile(rb"([01][0-9]|2[0-3]):([0-5][0-9]):([0-5][0-9])(
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Odd:
-    """A date that MySQL has and Python has not, such as 0000-00-00."""
+    """A date that MySQL allows but Python cannot represent, such as 0000-00-00."""
 
     text: bytes
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Rules:
-    """How a client shows what Python has no one obvious type for."""
+    """A client's conversions for values that have no single obvious Python type."""
 
     odd: Callable[[Odd], object] = lambda odd: odd.text.decode()
     bit: Callable[[bytes], object] = bytes
     prepared_bit: Callable[[bytes], object] = bytes
-    """BIT in a row of a prepared statement."""
+    """The conversion of a BIT value in the result of a prepared statement."""
     vector: Callable[[bytes], object] = lambda _raw: ANYTHING
     geometry: Callable[[bytes], object] = bytes
     sets: Callable[[str], object] = str
     undecodable: Callable[[bytes], object] = lambda _raw: MALFORMED
-    """Text that is not in the connection's character set."""
+    """The conversion of text that is invalid in the connection's character set."""
     raw: Callable[[bytes], object] = bytes
-    """A value that is not converted, with the command `raw`."""
+    """The representation of an unconverted value, for the command `raw`."""
     untimely: Callable[[bytes], object] = lambda _raw: MALFORMED
-    """A text in a column of dates or times that is none."""
+    """The conversion of text that is not a date or time, in a column of such a type."""
     timeouts_left: bool = False
-    """A result that is left takes the time-out of its own statement with it."""
+    """Whether the client discards a timeout error along with the abandoned result that it ends."""
     other: Callable[[bytes], object] = lambda _raw: MALFORMED
-    """Types that no column of a result has: VARCHAR, NEWDATE, ENUM, SET, and future ones."""
+    """The conversion for types that never occur in results: VARCHAR, NEWDATE, ENUM, SET and unknown
+    ones.
+    """
 
 
 def pymysql_rules() -> Rules:
-    """PyMySQL documents that illegal dates come back as text and that BIT is bytes."""
+    """Return PyMySQL's documented rules: illegal dates are returned as text, and BIT as bytes."""
     return Rules(untimely=_trailed, timeouts_left=True)
 
 
 def asyncmy_rules() -> Rules:
-    """asyncmy has the same conversions, but does not document them."""
+    """Return asyncmy's rules.
+
+    It converts like PyMySQL but does not document that, so the defaults apply.
+    """
     return Rules()
 
 
 def _trailed(raw: bytes) -> object:
-    """A date or time with letters behind it is surely illegal; of other texts nothing is said."""
+    """Return a date or time with trailing characters as text, because it is certainly illegal.
+
+    Return MALFORMED for any other text.
+    """
     found = _TRAILED.fullmatch(raw)
     return raw.decode("ascii") if found else MALFORMED
 
 
 def connector_rules(*, vectors: bool = True) -> Rules:
-    """mysql-connector-python: no date for an odd one, numbers for BIT (bytes
-    in prepared statements, deliberately since 8.3), sets for SET.
+    """Return the rules of mysql-connector-python.
 
-    `vectors`: the release knows columns of type VECTOR.
+    It returns None for an unrepresentable date, a set for SET and an integer for BIT. Since 8.3,
+    BIT is deliberately bytes in prepared statements. `vectors` is whether the release supports
+    VECTOR columns.
     """
     return Rules(
         odd=lambda _odd: None,
@@ -115,7 +125,7 @@ def _floats(raw: bytes) -> object:
 
 
 def expected(result: object, options: Options, rules: Rules) -> Answer | None:
-    """What a client must say of one result."""
+    """Return the answer that a client must give for one result, or None if the result has none."""
     match result:
         case Ok():
             return Answer(
@@ -133,12 +143,16 @@ def expected(result: object, options: Options, rules: Rules) -> Answer | None:
 
 
 def _failure(failed: Failed) -> Answer:
-    """A client may have a text of its own where the server has none."""
+    """Return the answer for an error.
+
+    If the server's message is empty, the client may supply its own.
+    """
     return Answer(code=failed.code, text=_decoded(failed.text, "utf-8") or ANYTHING)
 
 
 def table(result: Table, options: Options, rules: Rules) -> Answer:
-    """What a client must say of columns and rows, whether or not an error follows them."""
+    """Return the answer for the columns and rows of a result, ignoring any error that follows
+    them."""
     encoding = ENCODINGS[options.charset]
     value: Callable[[Column, bytes, str, Rules], object] = text_value
     if options.command == "raw":
@@ -167,7 +181,7 @@ def table(result: Table, options: Options, rules: Rules) -> Answer:
 
 
 def _dictionaries(names: tuple[object, ...], rows: tuple[tuple[object, ...], ...]) -> object:
-    """Rows as tuples in the order of names; nothing is said of names that come twice, or may."""
+    """Return the expected rows of a dictionary cursor, or ANYTHING if column names may collide."""
     if any(cell is MALFORMED for row in rows for cell in row):
         return MALFORMED
     unknown = len(names) > 1 and any(name is MALFORMED for name in names)
@@ -175,7 +189,8 @@ def _dictionaries(names: tuple[object, ...], rows: tuple[tuple[object, ...], ...
 
 
 def _name(of: Column, encoding: str) -> object:
-    """Malformed also where the names around it are."""
+    """Return the column's decoded name, or MALFORMED if any name in its definition is
+    undecodable."""
     others = (_decoded(text, encoding) for text in of.context)
     return MALFORMED if MALFORMED in others else _decoded(of.name, encoding)
 
@@ -192,7 +207,7 @@ def _raw_value(_of: Column, raw: bytes, _encoding: str, rules: Rules) -> object:
 
 
 def text_value(of: Column, raw: bytes, encoding: str, rules: Rules) -> object:
-    """A value of the text protocol."""
+    """Return the expected Python value for a text protocol value."""
     kind = of.type
     if kind == 13:
         return int(raw) if _YEAR.fullmatch(raw) else MALFORMED
@@ -214,7 +229,7 @@ def text_value(of: Column, raw: bytes, encoding: str, rules: Rules) -> object:
 def _string(of: Column, raw: bytes, encoding: str, rules: Rules) -> object:
     kind = of.type
     if kind == _BIT:
-        # Servers say of all but strings that their charset is that of bytes.
+        # Servers report the binary character set for every column that is not a string.
         return rules.bit(raw) if of.charset == BINARY_CHARSET else MALFORMED
     if kind == _VECTOR:
         return rules.vector(raw)
@@ -272,7 +287,7 @@ def _time(raw: bytes, rules: Rules) -> object:
 
 
 def binary_value(of: Column, raw: bytes, encoding: str, rules: Rules) -> object:
-    """A value of the binary protocol."""
+    """Return the expected Python value for a binary protocol value."""
     kind = of.type
     if kind in _INTEGERS:
         return int.from_bytes(raw, "little", signed=not (of.flags & UNSIGNED) and kind != 13)
@@ -293,9 +308,9 @@ def _binary_datetime(kind: int, raw: bytes, rules: Rules) -> object:
     fields = struct.unpack("<HBBBBBI", raw.ljust(11, b"\0"))
     try:
         moment = datetime.datetime(*fields)
-    except (ValueError, OverflowError):  # as of microseconds beyond a C int
+    except (ValueError, OverflowError):  # microseconds may overflow a C int
         if raw:
-            # Such as 2023-02-31, which only unusual modes let in; 0000-00-00 comes as nothing.
+            # Only unusual SQL modes allow dates like 2023-02-31. 0000-00-00 is sent as zero bytes.
             return MALFORMED
         return rules.odd(Odd(b"0000-00-00" if kind == _DATE else b"0000-00-00 00:00:00"))
     return moment.date() if kind == _DATE else moment
@@ -310,14 +325,14 @@ def _binary_time(raw: bytes) -> object:
 
 
 def sound(answer: Answer) -> bool:
-    """Whether no part of it is malformed."""
+    """Return whether no part of the answer is MALFORMED."""
     rows = answer.rows if isinstance(answer.rows, tuple) else ((answer.rows,),)
     cells = (cell for row in rows for cell in row)
     return MALFORMED not in (*(answer.names or ()), answer.text, *cells)
 
 
 def kind(of_type: object) -> str:
-    """A word for a type of column.
+    """Return a name for a column type code.
 
     >>> kind(253), kind(11)
     ('text', 'time')

@@ -1,4 +1,6 @@
-"""Check `packets`: whatever a server sends, only documented errors, memory by bytes received."""
+"""The check `packets`: for any server output, a client raises only documented errors and uses
+bounded memory.
+"""
 
 from __future__ import annotations
 
@@ -14,22 +16,26 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PEAK: Final = resource.Bound(fixed=1 << 20, per_byte=400)
-"""Bytes in use at once: a column or row of a few bytes becomes Python objects."""
-COPIES: Final = 4
-"""How often the parameters of one execution may be held at once.
+"""The limit on peak memory.
 
-The check's own server keeps all that it is sent, in a buffer with room to grow, and hands over a
-copy at the end: three times what each execution of a statement sends, measured with 100 of them.
-The client encodes them once more.
+It is generous because a few bytes can become several Python objects.
+"""
+COPIES: Final = 4
+"""The number of copies of one execution's parameters that may be in memory at once.
+
+The in-memory server stores all that it receives in a growing buffer, and returns a copy at the end.
+Measured over 100 executions, that takes three times the bytes sent. The client's encoding is the
+fourth copy.
 """
 MEASURED_BYTES: Final = 1 << 16
-"""Bigger inputs are not measured: they are slow, and nothing is new in them."""
+"""The largest input whose memory use is measured. Larger ones are slow and reveal nothing new."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation for memory that was not paid for; whatever is not documented escapes as it is.
+    """Raise Violation if memory use is out of proportion to the bytes received. Undocumented errors
+    propagate.
 
-    Packets beyond 16 MiB are for `roundtrip` and `split`.
+    Packets of 16 MiB are left to the checks `roundtrip` and `split`.
     """
     dialog = subject.read(data)
     if dialog.large or (subject.fragile and zlib.crc32(data) % 4 and not keeps_protocol(dialog)):
@@ -47,7 +53,7 @@ def check(data: bytes, subject: Implementation) -> None:
     used = resource.peak(lambda: _converse(dialog, subject))
     allowed = PEAK.at(max(received, len(data))) + subject.reserves_bytes
     if dialog.options.command == "prepare":
-        executions = 1 + len(dialog.packets)  # at most: each has a reply of a packet or more
+        executions = 1 + len(dialog.packets)  # an upper bound: each reply has at least one packet
         allowed += COPIES * executions * parameters.size_bytes(dialog.options.parameters)
     if used > allowed:
         raise Violation(
@@ -57,25 +63,27 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _converse(dialog: Dialog, subject: Implementation) -> None:
-    """Undocumented errors on packets that keep to the protocol escape as they are; on others they
-    are named by their class, as what is not checked in one place is not checked in the next.
+    """Play the dialog and decide how an undocumented error is reported.
 
-    Errors that no packet is the cause of escape as they are, too. A value that is not of its
-    column's type may be refused by `int` and its kind, whatever the other packets are.
+    An error propagates unchanged if the packets are valid, or if it also occurs without them.
+    Errors on malformed packets become one Violation per exception class, because a client that
+    omits validation in one place omits it in many. ValueError and ArithmeticError are accepted for
+    a value that does not match its column's type, whatever the other packets are.
     """
     try:
         subject.converse(dialog, ())
     except (Violation, MemoryError, RecursionError):
         raise
     except Exception as error:
-        # Whatever is not documented is the finding: it gets a name that tells causes apart.
+        # An undocumented error is a finding, and its name must distinguish its cause.
         expected = subject.expect(dialog) if subject.expect is not None else None
         if expected is not None and expected.settled:
             raise
         if isinstance(error, ValueError | ArithmeticError) and (
             keeps_protocol(dialog) or _converts(error, subject)
         ):
-            # A value that is not of its column's type: `int` and its kind say so, as documented.
+            # The value does not match its column's type, so a conversion such as `int()` rejects
+            # it.
             return
         if _is_of_its_own(error, dialog, subject):
             raise
@@ -84,7 +92,7 @@ def _converse(dialog: Dialog, subject: Implementation) -> None:
 
 
 def _converts(error: BaseException, subject: Implementation) -> bool:
-    """Whether an error comes from the reading of a row's values, not from that of other packets."""
+    """Return whether the error was raised while the client converted the values of a row."""
     place = error.__traceback__
     while place is not None:
         if place.tb_frame.f_code.co_name.rpartition(".")[2] in subject.converts:
@@ -94,10 +102,11 @@ def _converts(error: BaseException, subject: Implementation) -> bool:
 
 
 def _is_of_its_own(error: Exception, dialog: Dialog, subject: Implementation) -> bool:
-    """Whether the client fails in the same way when its server says hello and nothing wrong."""
+    """Return whether the client raises the same error with a valid handshake and no other
+    packets."""
     options = dataclasses.replace(dialog.options, own_start=False, numbered=False)
     try:
         subject.converse(dataclasses.replace(dialog, options=options, packets=()), ())
-    except Exception as own:  # any error: here only sameness matters
+    except Exception as own:  # any error is only compared
         return type(own) is type(error) and str(own) == str(error)
     return False

@@ -1,4 +1,4 @@
-"""Parameters that prepared statements are executed with: each type at the edges of its form."""
+"""Parameter sets for prepared statements, with boundary values for the encoding of each type."""
 
 from __future__ import annotations
 
@@ -38,5 +38,5 @@ SETS: Final[tuple[tuple[object, ...], ...]] = (
 
 
 def size_bytes(number: int) -> int:
-    """How long the texts of a set are, together."""
+    """Return the total length of the strings and bytes in a parameter set."""
     return sum(len(value) for value in SETS[number % len(SETS)] if isinstance(value, str | bytes))

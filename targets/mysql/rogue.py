@@ -1,9 +1,10 @@
-"""Check: a server that answers anything at any time gets no file, no password and no confusion.
+"""The check `rogue`: a hostile server cannot obtain files or the password, or make a client mix up
+answers.
 
-The user connects, asks three things and closes; the server follows a script (`memory/script.py`).
-Never may the server see a file that is the client's own affair, nor the password in clear; the
-client ends, as the server closes when the script does; and where the server keeps to the protocol,
-each answer belongs to its question.
+The application connects, sends three queries and closes, while the server follows a script
+(`memory/script.py`). The server must never receive a private file or the password in clear text.
+The client must terminate, because the server closes the connection when the script ends. As long as
+the server follows the protocol, each query must get its own answer.
 """
 
 from __future__ import annotations
@@ -24,14 +25,20 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 PASSWORD: Final = "Correct-Horse-77"
 SECRET: Final = b"canary: a file of the client's own"
 STRICT: Final = frozenset({"reference"})
-"""Clients that promise to send only files that the user's statement names. Others, once the user
-allows local files, send what the server asks for, as libmysqlclient does: MySQL 8.0 Reference
-Manual, 8.1.6, warns of that (a declared exception)."""
+"""The clients that promise to send only files that the application's statement names.
+
+Once local files are allowed, other clients send any file that the server requests, as
+libmysqlclient does. This is a known deviation; the MySQL 8.0 Reference Manual warns of it in
+section 8.1.6.
+"""
 QUESTIONS: Final = 3
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a promise is broken; what the client raises is the business of `packets`."""
+    """Raise Violation if the client leaks data or mixes up answers.
+
+    Its exceptions are left to `packets`.
+    """
     if subject.connect is None:
         return
     script = read(data)
@@ -50,13 +57,13 @@ def check(data: bytes, subject: Implementation) -> None:
 
 @contextlib.contextmanager
 def _any_error() -> Iterator[None]:
-    """What a client may raise at a server like this: anything but a broken promise."""
+    """Suppress every exception except Violation, RecursionError and MemoryError."""
     try:
         yield
     except Violation:
         raise
     except Exception as error:
-        # Which errors are documented is judged by the check `packets`, on the same replies.
+        # The check `packets` decides which errors are documented for such replies.
         if isinstance(error, (RecursionError, MemoryError)):
             raise
 
@@ -72,7 +79,7 @@ def _converse(session: Session, script: Script, peer: Scripted) -> None:
         except Refused:
             continue
         except ValueError:
-            # A value that cannot be read; the user goes on with the connection.
+            # A value could not be converted; the application keeps using the connection.
             continue
         if peer.lawful:
             _require_own(marker, found)

@@ -1,7 +1,7 @@
-"""Check `roundtrip`: a client and a server that both keep to the protocol understand each other.
+"""The check `roundtrip`: a client communicates correctly with a server that follows the protocol.
 
-Down: what the server's packets mean is what the client says. Up: what the client sends is well
-formed and means what its user asked for.
+The client must return the values that the server's packets encode. The packets that the client
+sends must be well-formed and encode what the application asked for.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation for a wrong answer, a valid dialog refused, or a malformed command."""
+    """Raise Violation for a wrong answer, a rejected valid reply or a malformed command."""
     if subject.expect is None:
         return
     dialog = subject.read(data)
@@ -41,7 +41,7 @@ def check(data: bytes, subject: Implementation) -> None:
         outcome = subject.converse(dialog, ())
     except Violation:
         raise
-    except Exception:  # undocumented errors on odd packets are for check `packets` to report
+    except Exception:  # `packets` reports undocumented errors on malformed packets
         if expected.settled:
             raise
         return
@@ -77,8 +77,11 @@ def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> No
 
 
 def _where(what: str, options: Options) -> str:
-    """Which way of reading is wrong: what concerns numbers of rows depends on the command, values
-    on protocol and character set, errors on nothing."""
+    """Return the context that a difference depends on, for the name of the violation.
+
+    Row counts depend on the command, values on the protocol and character set, and errors on
+    neither.
+    """
     if what.startswith("error"):
         return "any command"
     if what not in ("values", "names", "types", "warnings"):
@@ -90,7 +93,7 @@ def _where(what: str, options: Options) -> str:
 
 
 def _column(wanted: Answer, actual: Answer, what: str) -> str:
-    """Of values, in which type of column, and what they are instead."""
+    """For a difference in values, return a suffix with the column type and both Python types."""
     if what != "values" or wanted.types is None:
         return ""
     column, expected, got = answers.wrong_cell(wanted, actual)
@@ -101,7 +104,7 @@ def _column(wanted: Answer, actual: Answer, what: str) -> str:
 
 
 def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
-    """The login and the commands say what the user said."""
+    """Require that the login and the commands encode what the application asked for."""
     reader = packets.PacketReader()
     found = reader.feed(sent)
     if not found:
@@ -119,7 +122,7 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
 
 
 def _counts(query: bytes) -> bool:
-    """Whether it says that it has no attributes, in one set of them."""
+    """Return whether a query packet declares zero attributes in one parameter set."""
     return query[1:3] == b"\0\x01"
 
 
@@ -165,15 +168,17 @@ def _require_execute(payload: bytes, values: tuple[object, ...], *, attributes: 
 
 
 def _sent(wanted: object, found: object) -> tuple[object, object]:
-    """Both as they are comparable: text and decimals travel as bytes, truth as numbers."""
+    """Normalize both values for comparison: text and decimals are sent as bytes, and bools as
+    integers.
+    """
     if isinstance(wanted, bool):
         return int(wanted), found
     if isinstance(wanted, str):
         return wanted.encode(), found
     written = isinstance(found, bytes) and _DECIMAL.fullmatch(found) is not None
     if isinstance(wanted, decimal.Decimal) and written:
-        # 1E+3 may be written as 1000: the number counts.
-        # `written` says that it is bytes; the type checker does not carry that over.
+        # Only the numeric value matters: 1E+3 may be written as 1000. `written` implies that
+        # `found` is bytes, which the type checker cannot infer.
         same = decimal.Decimal(str(found, "ascii")) == wanted  # type: ignore[call-overload]
         return wanted, wanted if same else found
     return wanted, found

@@ -1,8 +1,8 @@
-"""A second reading of the protocol: splits a dialog into replies and says what each of them means.
+"""An independent protocol parser that splits a dialog into replies and decodes each of them.
 
 It sees all packets at once and shares no code with the reference, so that the two check each other.
-What it cannot read, it calls open: nothing is then said of how a client reads it, except that the
-client stays total.
+A reply that it cannot parse is marked incomplete. A client may then return anything, but must
+terminate without an undocumented error.
 """
 
 from __future__ import annotations
@@ -20,18 +20,21 @@ CURSOR_EXISTS: Final = 64
 BINARY_CHARSET: Final = 63
 UNSIGNED: Final = 32
 MAX_COLUMNS: Final = 4096
-"""MySQL's own limit of columns in a table or result."""
+"""MySQL's limit on the number of columns in a table or result."""
 USUAL_BYTES: Final = 128
-"""Size up to which a column definition is remembered: a mutation leaves most as they are."""
+"""The largest column definition that is cached.
+
+Caching helps because a mutation leaves most definitions unchanged.
+"""
 _OF_COLUMN: Final = struct.Struct("<HIBHBH")
-"""Fixed part of a column: character set, length, type, flags, decimals, filler."""
+"""The fixed part of a column definition: character set, length, type, flags, decimals, filler."""
 _OF_STATEMENT: Final = struct.Struct("<BIHHBH")
-"""A prepared statement: zero, its number, columns, parameters, filler, warnings."""
+"""The reply to a prepare command: zero, statement ID, columns, parameters, filler, warnings."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Column:
-    """Of a column definition, what its values depend on."""
+    """The parts of a column definition that determine its values."""
 
     name: bytes
     type: int
@@ -39,12 +42,12 @@ class Column:
     charset: int
     decimals: int
     context: tuple[bytes, ...] = ()
-    """Names of database and table, which clients decode too."""
+    """The database, table and original names, which clients also decode."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Ok:
-    """No rows."""
+    """An OK packet, which is a result without rows."""
 
     affected: int
     insert_id: int
@@ -55,28 +58,28 @@ class Ok:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Failed:
-    """The server's error."""
+    """An error that the server reports."""
 
     code: int
     state: bytes
     text: bytes
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Table:
-    """Columns, and rows of raw values: None is NULL."""
+    """A result set with columns and rows of raw values, in which None represents NULL."""
 
     columns: tuple[Column, ...]
     rows: tuple[tuple[bytes | None, ...], ...]
     binary: bool
     warnings: int
     failed: Failed | None = None
-    """An error in place of the end of rows."""
+    """The error that ends the rows instead of an EOF packet, if any."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Prepared:
-    """A statement of which the server keeps the number."""
+    """The server's reply to a prepare command."""
 
     number: int
     columns: int
@@ -86,21 +89,23 @@ class Prepared:
 Result = Ok | Failed | Table | Prepared
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Reply:
-    """What the server says to one command: packets `start` to `end`, and the ends of lists."""
+    """The reply to one command: the packets from `start` to `end`, and the indexes of its EOF
+    packets.
+    """
 
     start: int
     end: int
     results: tuple[Result, ...]
     complete: bool
-    """Its meaning is plain and the next command is free to follow; nothing follows otherwise."""
+    """Whether the reply is well-formed. An incomplete reply is always the last one."""
     column_ends: tuple[int, ...] = ()
     row_ends: tuple[int, ...] = ()
 
 
 def column(payload: bytes) -> Column:
-    """A column definition, which must be of the one kind that exists since MySQL 4.1."""
+    """Parse a column definition in the format of MySQL 4.1 and later."""
     return _usual_column(payload) if len(payload) <= USUAL_BYTES else _column(payload)
 
 
@@ -123,7 +128,7 @@ _usual_column: Final = functools.lru_cache(maxsize=256)(_column)
 
 
 def ok(payload: bytes) -> Ok:
-    """An OK packet without session state."""
+    """Parse an OK packet without session state."""
     cursor = Cursor(payload, 1)
     found = Ok(cursor.counted(), cursor.counted(), cursor.number(2), cursor.number(2), b"")
     info = cursor.rest()
@@ -146,7 +151,7 @@ def _is_text(raw: bytes) -> bool:
 
 
 def failed(payload: bytes) -> Failed:
-    """An ERR packet; MySQL always has a state, which old servers and proxies leave out."""
+    """Parse an ERR packet. MySQL always sends an SQL state, but old servers and proxies omit it."""
     cursor = Cursor(payload, 1)
     code = cursor.number(2)
     if not 0 < code < 0xFFFF:
@@ -163,12 +168,12 @@ def failed(payload: bytes) -> Failed:
 
 
 def is_eof(payload: bytes) -> bool:
-    """Whether this ends columns or rows."""
+    """Return whether the payload is an EOF packet, which ends columns or rows."""
     return payload[:1] == b"\xfe" and len(payload) < 9
 
 
 def eof(payload: bytes) -> tuple[int, int]:
-    """Warnings and status of an EOF packet."""
+    """Return the warning count and the status flags of an EOF packet."""
     if len(payload) != 5:
         raise Malformed("an EOF packet has five bytes")
     cursor = Cursor(payload, 1)
@@ -179,7 +184,7 @@ def eof(payload: bytes) -> tuple[int, int]:
 
 
 class _Scanner:
-    """Packets of a dialog, and how far they are read."""
+    """A read position in the packets of a dialog."""
 
     def __init__(self, packets: tuple[Packet, ...], start: int) -> None:
         self.packets = packets
@@ -281,9 +286,9 @@ def _text_row(payload: bytes, columns: tuple[Column, ...]) -> tuple[bytes | None
 
 
 _FIXED: Final = {1: 1, 2: 2, 13: 2, 3: 4, 9: 4, 8: 8, 4: 4, 5: 8}
-"""Types whose binary values have a fixed width."""
+"""The width of each type whose binary values have a fixed width."""
 _TEMPORAL: Final = {10: (0, 4), 7: (0, 4, 7, 11), 12: (0, 4, 7, 11), 11: (0, 8, 12)}
-"""Types whose binary values have one byte of length, and which lengths there are."""
+"""The valid lengths for each type whose binary values start with a length byte."""
 
 
 def _binary_row(payload: bytes, columns: tuple[Column, ...]) -> tuple[bytes | None, ...]:
@@ -311,7 +316,7 @@ def _binary_row(payload: bytes, columns: tuple[Column, ...]) -> tuple[bytes | No
 
 
 def replies(dialog: Dialog, start: int) -> tuple[Reply, ...]:
-    """The replies from packet `start` on; at most the last one is not complete."""
+    """Return the replies from packet `start` on. Only the last one can be incomplete."""
     known: tuple[Reply, ...] | None = dialog.scanned.get(start)
     if known is None:
         known = dialog.scanned[start] = _replies(dialog, start)
@@ -352,12 +357,14 @@ def _ends(result: Result) -> bool:
 
 
 def _needed(options: object) -> bool:
-    """Whether nothing goes on once the first reply is an error."""
+    """Return whether the remaining commands depend on the first one succeeding."""
     return getattr(options, "command", "") == "prepare"
 
 
 def fatal(code: int) -> bool:
-    """Whether this error ends the connection: shutdown, killed, lost (clients' own numbers)."""
+    """Return whether an error code ends the connection: shutdown, kill, disconnect or a client-side
+    code.
+    """
     return code in (1053, 1927, 4031) or 2000 <= code < 3000
 
 

@@ -1,4 +1,4 @@
-"""The server of a dialog: answers each command of a client with the reply that is its turn."""
+"""The in-memory server that answers each command of a client with the next reply of a dialog."""
 
 from __future__ import annotations
 
@@ -13,26 +13,26 @@ QUIT: Final = 0x01
 QUERY: Final = 0x03
 PING: Final = 0x0E
 _SILENT: Final = frozenset((QUIT, 0x18, 0x19))
-"""Quit, long data and close of a statement have no answer."""
+"""The commands that have no reply: quit, send long data and close statement."""
 _AUTOMATIC: Final = frozenset((0x1A, 0x1F, 0x02))
-"""Resets and the choice of a database are answered with OK."""
+"""The commands that are always answered with OK: both resets and selecting a database."""
 _PLUGIN_AUTH: Final = 0x80000
 DEPRECATE_EOF: Final = 0x1000000
 QUERY_ATTRIBUTES: Final = 0x8000000
 CAPABILITIES: Final = 0x00BFF7FF & ~0x20 & ~0x800
-"""All that MySQL 8.0 offers, but for compression and encryption."""
+"""All capabilities of MySQL 8.0 except compression and encryption."""
 CHALLENGE: Final = b"abcdefgh", b"ijklmnopqrst"
 OK: Final = b"\0\0\0\x02\0\0\0"
 FAST: Final = b"\x01\x03"
-"""caching_sha2_password: the password is right; OK follows by itself."""
+"""The "fast authentication succeeded" packet of caching_sha2_password, which an OK follows."""
 LARGE_CHUNK: Final = 1 << 20
-"""Bytes handed over at once in big replies, at least: byte by byte would take too long."""
-_pack: Final = HEADER.pack  # Python binds the method of an imported name anew at each call
+"""The minimum chunk size for large replies, which would take too long byte by byte."""
+_pack: Final = HEADER.pack  # Python would bind the method again on every call
 _unpack_from: Final = HEADER.unpack_from
 
 
 def greeting(options: Options) -> bytes:
-    """What the server says first, as MySQL 8.0 does."""
+    """Return the payload of a MySQL 8.0 greeting."""
     return _greeting(options.plugin, options.deprecate_eof, options.attributes)
 
 
@@ -56,24 +56,24 @@ def _greeting(plugin: str, deprecate_eof: bool, attributes: bool) -> bytes:
 
 
 class Server:
-    """One connection's server, a `peer.Peer`."""
+    """The server side of one connection, which implements `Peer`."""
 
     def __init__(self, dialog: Dialog, sizes: Sequence[int] = ()) -> None:
         self.sent = bytearray()
-        """All that the client sent."""
+        """All bytes that the client sent."""
         self.commands: list[bytes] = []
-        """Payloads of the commands that were answered from the dialog."""
+        """The payloads of the commands that were answered from the dialog."""
         self._dialog = dialog
         self._sizes = sizes
         self._turn = 0
         self._taken = 0
         self._said: list[bytes] = []
-        """Headers and payloads (bytes) that were written since the client last read."""
+        """The headers and payloads that were written since the client last read."""
         self._pending = bytearray()
-        """Bytes that wait for the client when it gets replies in pieces of given sizes."""
+        """The bytes not yet delivered when replies are split into chunks."""
         self._playing = False
         self._own = 0
-        """Packets of the own start that were sent."""
+        """The number of the dialog's own handshake packets that have been sent."""
         self._start = _start_packets(dialog)
         self._replies: tuple[scan.Reply, ...] | None = None
         self._reply = 0
@@ -89,17 +89,18 @@ class Server:
 
     @property
     def replies(self) -> tuple[scan.Reply, ...]:
-        """The replies of the dialog, read when first needed: many logins fail before."""
+        """The replies of the dialog, parsed lazily because many logins fail before they are
+        needed."""
         if self._replies is None:
             self._replies = scan.replies(self._dialog, self._start)
         return self._replies
 
     def begin(self) -> None:
-        """The client is ready: from now on commands are answered from the dialog."""
+        """Start answering commands from the dialog, once the client has finished connecting."""
         self._playing = True
 
     def received(self, data: bytes) -> None:
-        """Take what the client sends, packet by packet."""
+        """Receive bytes from the client and handle each complete packet."""
         sent = self.sent
         sent += data
         while (start := self._taken + 4) <= len(sent):
@@ -115,7 +116,7 @@ class Server:
                 self._packet(payload)
 
     def wanted(self) -> bytes:
-        """The next piece of what was said; nothing when there is none."""
+        """Return the next chunk of the server's output, or b"" if there is none."""
         said, self._said = self._said, []
         if not self._sizes:
             return b"".join(said)
@@ -127,7 +128,7 @@ class Server:
         self._turn += 1
         if len(self._pending) > LARGE_CHUNK:
             size = max(size, LARGE_CHUNK)
-        with memoryview(self._pending) as pending:  # which may be 16 MiB: copied once
+        with memoryview(self._pending) as pending:  # copies the data, up to 16 MiB, only once
             piece = bytes(pending[:size])
         del self._pending[:size]
         return piece
@@ -165,7 +166,7 @@ class Server:
             self._next_reply()
 
     def _next_of_start(self) -> None:
-        """One more packet of the dialog's own start."""
+        """Send the next packet of the dialog's own handshake."""
         while self._own < self._start:
             packet = self._dialog.packets[self._own]
             payload = grown(packet)
@@ -193,7 +194,7 @@ class Server:
             self._put(payload, packet.claimed)
 
     def _put(self, payload: bytes, claimed: int = -1) -> None:
-        """Send as many packets as the payload takes."""
+        """Send a payload in as many packets as it needs."""
         said, sequence = self._said, self._sequence
         for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
             length = len(piece) if claimed < 0 else claimed
@@ -209,12 +210,14 @@ class Server:
 
 
 def _pieces(payload: bytes) -> Iterator[bytes]:
-    """Payloads of the packets that one payload takes; the last one may be empty."""
+    """Split a payload into one piece for each packet. The last piece may be empty."""
     return (payload[at : at + MAX_PAYLOAD] for at in range(0, len(payload) + 1, MAX_PAYLOAD))
 
 
 def _start_packets(dialog: Dialog) -> int:
-    """How many packets the own start has: greeting, and all until OK or an error."""
+    """Return the number of packets in the dialog's own handshake, from the greeting to the first OK
+    or error.
+    """
     if dialog.options.numbered or not dialog.options.own_start:
         return 0
     for index, packet in enumerate(dialog.packets):

@@ -1,8 +1,8 @@
-"""Check: a server's session remembers what was set, and answers what servers answer by themselves.
+"""The check `session`: a server keeps session state and answers built-in queries correctly.
 
-An input is decisions (`binlog/choices.py`): a talk of statements, each with its answer. What is no
-affair of the library reaches its user's session, as it was written. A server may refuse what it
-says that it does not support.
+An input is a sequence of decisions (`binlog/choices.py`) that describes statements and their
+expected answers. Statements that the library does not handle itself must reach the application
+unchanged. A server may reject a statement as unsupported.
 """
 
 from __future__ import annotations
@@ -21,14 +21,16 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 USER: Final = "someone"
 NOT_KNOWN: Final = (1193, 1235)
-"""Errors for a variable that there is not, and for what is not supported yet."""
+"""The error codes for an unknown variable and for an unsupported feature."""
 
 OTHER_PARSER: Final = b"module 'sqlglot."
-"""In the error of an old release that is beside a later parser than its own."""
+"""Part of the error message of an old release that runs with a newer sqlglot than it supports."""
 
 
 def check(data: bytes, subject: Server) -> None:
-    """Violation when an answer is wrong or missing, or a statement reaches the user changed."""
+    """Raise Violation if an answer is wrong or missing, or a statement reaches the application
+    changed.
+    """
     questions = draw_questions(Choices(data), USER)
     if not questions:
         return
@@ -36,7 +38,7 @@ def check(data: bytes, subject: Server) -> None:
 
 
 def _packets(questions: tuple[Question, ...]) -> Iterator[bytes]:
-    """All that the client sends."""
+    """Yield the login packet and one packet for each command."""
     flags = PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     head = flags.to_bytes(4, "little") + (1 << 24).to_bytes(4, "little") + b"\x2d" + bytes(23)
     yield packet(1, head + USER.encode() + b"\0\0mysql_native_password\0")
@@ -56,7 +58,8 @@ def _require(questions: tuple[Question, ...], asked: Asked) -> None:
     for question in questions:
         code = replies.error_code()
         if code in NOT_KNOWN or (code and OTHER_PARSER in replies.left[0][1]):
-            # It says what it does not know; what its session remembers is then open.
+            # The server reports an unsupported feature, so its session state is unspecified from
+            # here.
             return
         if code:
             raise Violation(

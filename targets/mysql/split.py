@@ -1,4 +1,4 @@
-"""Check `split`: however the stream is cut into pieces, the conversation is the same."""
+"""The check `split`: a client behaves the same however the server's bytes are split into chunks."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_BYTEWISE: Final = 2048
-"""Longer inputs are not fed byte by byte."""
+"""The largest input that is delivered byte by byte."""
 PLANS: Final[tuple[tuple[str, tuple[int, ...]], ...]] = (
     ("byte by byte", (1,)),
     ("header apart", (4, 1 << 20)),
@@ -25,7 +25,7 @@ PLANS: Final[tuple[tuple[str, tuple[int, ...]], ...]] = (
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when cutting the stream changes events, error or what the subject sends."""
+    """Raise Violation if splitting the stream changes the answers, the error or the bytes sent."""
     dialog = subject.read(data)
     if not _plans(data, dialog) or (subject.fragile and not keeps_protocol(dialog)):
         return
@@ -44,7 +44,10 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _plans(data: bytes, dialog: Dialog) -> list[tuple[str, tuple[int, ...]]]:
-    """Two plans, chosen by the input; sizes of big pieces only where there are that many bytes."""
+    """Return up to two named sequences of chunk sizes, selected by a hash of the input.
+
+    Large chunks are only used for large packets.
+    """
     choice = zlib.crc32(data)
     big = any(0 < packet.fourth < len(GROWTH) and packet.fourth >= 10 for packet in dialog.packets)
     odd = (1 + choice % 13, 1 + (choice >> 8) % 40, 1 + (choice >> 16) % 5)
@@ -59,20 +62,21 @@ def _plans(data: bytes, dialog: Dialog) -> list[tuple[str, tuple[int, ...]]]:
 
 
 def _attempt(dialog: Dialog, sizes: tuple[int, ...], subject: Implementation) -> object:
-    """The outcome, or the class of what escaped: that is for check `packets` to report."""
+    """Return the outcome, or the class of an undocumented error, which `packets` reports."""
     try:
         return subject.converse(dialog, sizes)
     except Violation:
         raise
-    except Exception as error:  # any error of the subject: here only sameness matters
+    except Exception as error:  # any error of the subject is only compared
         return type(error)
 
 
 def _looks_ahead(dialog: Dialog, subject: Implementation, whole: object, pieces: object) -> bool:
-    """Whether they differ only in that a value which no server sends was refused.
+    """Return whether the outcomes differ only because a malformed value in an unread row was
+    rejected.
 
-    A user who leaves rows unread may be told of such a value in one of them or not: a client that
-    reads ahead sees those rows that came along with the first.
+    A client that reads ahead converts the rows that arrive together with the first one. Whether the
+    application gets the error therefore depends on the chunk sizes.
     """
     if dialog.options.command != "early" or not keeps_protocol(dialog):
         return False

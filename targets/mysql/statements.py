@@ -1,4 +1,4 @@
-"""Grammar of statements for check `classify`: first words, locks, and what may surround them."""
+"""Generates statements for the check `classify` from keywords, locking clauses and whitespace."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _PIECES: Final = re.compile(rb"\s+|[^\s]+")
 
 
 def build(draw: Draw) -> bytes:
-    """One statement."""
+    """Generate one statement."""
     parts = [draw.choice(_BLANKS) if draw.chance(0.2) else "", _cased(draw, draw.choice(_FIRST))]
     for _ in range(draw.integer(0, 4)):
         parts += (draw.choice(_BLANKS), _cased(draw, draw.choice(_MORE)))
@@ -39,7 +39,7 @@ def _cased(draw: Draw, text: str) -> str:
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """A new statement, or a piece of this one left out, moved, changed or put in."""
+    """Return a new statement, or this one with a token deleted, inserted or changed."""
     draw = drawing.from_random(rng)
     pieces = tokens(data)
     if not pieces or draw.chance(0.4):
@@ -60,7 +60,7 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Words and the white space between them."""
+    """Split a statement into words and the whitespace between them."""
     return _PIECES.findall(data)
 
 

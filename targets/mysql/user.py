@@ -1,4 +1,4 @@
-"""Who connects: names short or long, and a password that has to be proved."""
+"""The names and the password with which clients log in."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ PASSWORD: Final = "secret"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class User:
-    """Names that a client sends when it connects."""
+    """The names that a client sends when it connects."""
 
     name: str = "root"
     database: str = ""
@@ -22,24 +22,29 @@ class User:
 
 
 LONG: Final = User("u" * 32, "d" * 64, "p" * 260)
-"""MySQL's own limits for users and databases; a program name whose length takes three bytes."""
+"""The longest user and database names that MySQL allows, and a program name with a three-byte
+length.
+"""
 SHORT: Final = User()
 
 
 def user(options: Options) -> User:
-    """Who connects in a dialog."""
+    """Return the names that the client uses for these options."""
     return LONG if options.long_names else SHORT
 
 
 @functools.lru_cache(maxsize=16)
 def hashed(algorithm: str, password: bytes) -> tuple[bytes, bytes]:
-    """The digest of a password, and the digest of that."""
+    """Return the digest of a password and the digest of that digest."""
     once = hashlib.new(algorithm, password).digest()
     return once, hashlib.new(algorithm, once).digest()
 
 
 @functools.lru_cache(maxsize=16)
 def masked(algorithm: str, digest: bytes, salted: bytes) -> bytes:
-    """Bytes of `digest` XOR the hash of `salted`; cached, as most dialogs have one challenge."""
+    """Return `digest` XOR the hash of `salted`.
+
+    The result is cached because most dialogs use the same challenge.
+    """
     mask = hashlib.new(algorithm, salted).digest()
     return (int.from_bytes(digest) ^ int.from_bytes(mask)).to_bytes(len(digest))

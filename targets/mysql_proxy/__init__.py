@@ -1,4 +1,4 @@
-"""MySQL proxies before real servers: a session must not notice that it shares connections."""
+"""MySQL proxies, compared with direct connections to real servers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The client of the checks: any command, sent in any pieces, and all that its reply says."""
+"""The MySQL client that the checks use, which can send any command in chunks of any size."""
 
 from __future__ import annotations
 
@@ -15,24 +15,24 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 T = TypeVar("T")
 MOST_CUTS: Final = 40
-"""Pieces at the beginning of some bytes; the rest is one."""
+"""The number of chunks after which the remaining bytes are sent as one chunk."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """The results of one command, and the error that ended them."""
+    """The results of one command, and the error that ended them, if any."""
 
     results: tuple[ResultSet, ...] = ()
     error: ServerError | None = None
 
     @property
     def rows(self) -> tuple[Row, ...]:
-        """Rows of all results."""
+        """The rows of all results."""
         return tuple(row for result in self.results for row in result.rows)
 
 
 class Client:
-    """One connection that is logged in. Its methods raise Lost and ProtocolError."""
+    """An authenticated connection. Its methods can raise Lost and ProtocolError."""
 
     last_command: ClassVar[bytes | None] = None
     """The last command that any client sent, for the message if a server dies."""
@@ -41,10 +41,10 @@ class Client:
         self.line = line
         self.welcome = Answer((results.read_ok(welcome),))
         self.status = self.welcome.results[0].status
-        """Last status that the server told."""
+        """The most recent status flags from the server."""
 
     async def send(self, command: bytes, cuts: Sequence[int] = ()) -> None:
-        """Send a command, in pieces of these sizes in turn."""
+        """Send a command in chunks, cycling through the sizes in `cuts`."""
         Client.last_command = command
         self.line.sequence = 0
         for piece in pieces(self.line.framed(command), cuts):
@@ -53,7 +53,7 @@ class Client:
                 await give_way()
 
     async def answer(self, *, binary: bool = False) -> Answer:
-        """The reply to the command that was sent."""
+        """Read the reply to the command that was sent last."""
         found: list[ResultSet] = []
         failed = None
         try:
@@ -65,31 +65,31 @@ class Client:
         return Answer(tuple(found), failed)
 
     async def ask(self, command: bytes) -> Answer:
-        """The reply to a command."""
+        """Send a command and return its reply."""
         await self.send(command)
         return await self.answer(binary=command[:1] == wire.EXECUTE)
 
     async def rows(self, text: str) -> tuple[Row, ...]:
-        """The rows of statements. ServerError."""
+        """Run SQL text and return its rows. Raise ServerError if it fails."""
         answer = await self.ask(wire.QUERY + text.encode())
         if answer.error is not None:
             raise answer.error
         return answer.rows
 
     async def value(self, expression: str) -> bytes | None:
-        """The first value of `SELECT expression`. ServerError."""
+        """Return the first value of `SELECT expression`. Raise ServerError if it fails."""
         rows = await self.rows(f"SELECT {expression}")
         if not rows:
             raise Violation("mysql_proxy: a reply lacks its row", expression)
         return rows[0][0]
 
     async def prepare(self, text: str) -> int:
-        """The number of a new statement. ServerError."""
+        """Prepare a statement and return its ID. Raise ServerError if that fails."""
         await self.send(wire.PREPARE + text.encode())
         return (await self._read(results.read_prepared()))[0]
 
     async def change_user(self, login: wire.Login) -> Answer:
-        """The reply to another login. ServerError."""
+        """Send COM_CHANGE_USER and return the reply. Raise ServerError if it is rejected."""
         done = results.read_ok(await wire.change_user(self.line, login))
         self.status = done.status
         return Answer((done,))
@@ -105,7 +105,7 @@ class Client:
 
 
 def pieces(data: bytes, cuts: Sequence[int]) -> Iterator[bytes]:
-    """`data` in pieces of these sizes in turn."""
+    """Yield `data` in chunks, cycling through the sizes in `cuts`."""
     at = 0
     for size in itertools.islice(itertools.cycle(cuts), MOST_CUTS):
         if at + size >= len(data):
@@ -116,6 +116,6 @@ def pieces(data: bytes, cuts: Sequence[int]) -> Iterator[bytes]:
 
 
 async def give_way(turns: int = 2) -> None:
-    """Let the loop go round, so that whoever shares it reads what was sent."""
+    """Yield to the event loop a few times, so that other tasks can read what was sent."""
     for _ in range(turns):
         await asyncio.sleep(0)

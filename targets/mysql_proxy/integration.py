@@ -1,4 +1,4 @@
-"""The suite `integration`: what a proxy is for, shown part by part on real servers."""
+"""The suite `integration`, which tests each feature of a proxy against real servers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ _BASIC: Final = (
 
 
 def check(data: bytes, rig: Rig) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario that `data` names and return its measurements.
+
+    Raise Violation if it fails.
+    """
     name, scale = scenario.read(data, SCENARIOS, largest=4.0)
     for _ in range(2):
         try:
@@ -43,7 +46,7 @@ def check(data: bytes, rig: Rig) -> str:
                 rig.tables.is_changed = True
                 return rig.run(SCENARIOS[name](rig, scale))
         except Undecided as nothing:
-            remarks.remark(str(nothing))  # the second attempt gives the verdict
+            remarks.remark(str(nothing))  # the second attempt decides the result
     raise MissingError("MariaDB was killed or frozen twice within one scenario: see who does that")
 
 

@@ -1,4 +1,4 @@
-"""A connection that carries MySQL's packets, and the login of a client on it."""
+"""An asyncio connection that carries MySQL packets, and the client side of the login."""
 
 from __future__ import annotations
 
@@ -24,26 +24,26 @@ from fuzzfarm.targets.mysql.reference.results import check_error
 QUIT, USE, QUERY, PING, CHANGE_USER = b"\x01", b"\x02", b"\x03", b"\x0e", b"\x11"
 PREPARE, EXECUTE, LONG_DATA, CLOSE, RESET_STATEMENT = b"\x16", b"\x17", b"\x18", b"\x19", b"\x1a"
 OPTION, FETCH, RESET = b"\x1b", b"\x1c", b"\x1f"
-"""First bytes of commands."""
+"""The command bytes."""
 IN_TRANSACTION, AUTOCOMMIT, MORE_RESULTS, CURSOR, NO_ESCAPES = 1, 2, 8, 64, 512
-"""Bits of the status that ends a reply."""
+"""The status flags in the packet that ends a reply."""
 UTF8: Final = 45
-"""Number of the collation utf8mb4_general_ci."""
+"""The ID of the collation utf8mb4_general_ci."""
 AHEAD_BYTES: Final = 1 << 18
-"""Bytes of whole packets that are taken from the peer before anybody asks for them."""
+"""The number of unread bytes above which the connection stops reading from the peer."""
 LARGEST_BYTES: Final = 64 << 20
-"""Size of the largest payload; a peer that sends more is cut off."""
+"""The maximum payload size. A peer that sends more is disconnected."""
 HOST: Final = "127.0.0.1"
 Address = tuple[str, int]
 
 
 class Lost(ConnectionError):
-    """The end of a connection, where more was to be read or written."""
+    """The connection ended during a read or write."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Login:
-    """Who a client is, and what it begins with."""
+    """A client's credentials, initial database and collation."""
 
     user: str
     password: str = dataclasses.field(repr=False)
@@ -52,15 +52,15 @@ class Login:
 
 
 class Line(asyncio.Protocol):
-    """One end of a connection. `begun` is called with it once it is open."""
+    """One end of a connection. `begun` is called with the instance once it is open."""
 
     transport: asyncio.Transport
     greeting: handshake.Greeting
-    """First words of the server, after `dial`."""
+    """The server's greeting, which `dial` sets."""
 
     def __init__(self, begun: Callable[[Line], object] | None = None) -> None:
         self.sequence = 0
-        """Number of the next packet, in either direction."""
+        """The sequence number of the next packet, in either direction."""
         self.received_bytes = self.unread_bytes = 0
         self.is_open = True
         self._begun = begun
@@ -70,13 +70,13 @@ class Line(asyncio.Protocol):
         self._is_full = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Take the transport."""
+        """Store the transport and call `begun`."""
         self.transport = cast(asyncio.Transport, transport)
         if self._begun is not None:
             self._begun(self)
 
     def data_received(self, data: bytes) -> None:
-        """Keep the packets that these bytes complete."""
+        """Queue the packets that these bytes complete."""
         self.received_bytes += len(data)
         self.unread_bytes += len(data)
         self._packets += self._reader.feed(data)
@@ -88,21 +88,24 @@ class Line(asyncio.Protocol):
                 self.transport.pause_reading()
 
     def connection_lost(self, _error: Exception | None) -> None:
-        """Wake whoever waits."""
+        """Mark the connection as closed and wake any waiting task."""
         self.is_open = False
         self._changed.set()
 
     def pause_writing(self) -> None:
-        """Have `send` wait for the peer."""
+        """Make `send` wait until the peer has read more."""
         self._is_full = True
 
     def resume_writing(self) -> None:
-        """Let `send` go on."""
+        """Let a waiting `send` continue."""
         self._is_full = False
         self._changed.set()
 
     async def read(self) -> bytes:
-        """The next payload. Lost; ProtocolError when its number is not the next one."""
+        """Return the next payload.
+
+        Raise Lost if the connection ends, and ProtocolError for a wrong sequence number.
+        """
         while not self._packets:
             self.transport.resume_reading()
             await self._change()
@@ -110,18 +113,21 @@ class Line(asyncio.Protocol):
         parts = len(packet.payload) // MAX_PAYLOAD + 1
         self.unread_bytes -= len(packet.payload) + parts * HEADER_BYTES
         self.sequence = (self.sequence + parts) & 0xFF
-        # A server that ends a connection says why whenever it likes.
+        # A server that closes a connection may send its error packet at any time.
         if (packet.sequence + 1) & 0xFF != self.sequence and packet.payload[:1] != b"\xff":
             raise ProtocolError("packets are out of order")
         return packet.payload
 
     def framed(self, payload: bytes) -> bytes:
-        """The next packets, which have this payload."""
+        """Return the packets for a payload, and advance the sequence number."""
         data, self.sequence = write_packets(payload, self.sequence)
         return data
 
     async def send(self, data: bytes) -> None:
-        """Write bytes, and wait while the peer is far behind. Lost."""
+        """Write bytes and wait while the send buffer is full.
+
+        Raise Lost if the connection is closed.
+        """
         if self.transport.is_closing():
             raise Lost
         self.transport.write(data)
@@ -129,12 +135,12 @@ class Line(asyncio.Protocol):
             await self._change()
 
     async def command(self, payload: bytes) -> None:
-        """Begin an exchange."""
+        """Send a command, starting at sequence number 0."""
         self.sequence = 0
         await self.send(self.framed(payload))
 
     def abort(self) -> None:
-        """End it at once."""
+        """Close the connection immediately."""
         self.is_open = False
         abort(self.transport)
 
@@ -146,7 +152,10 @@ class Line(asyncio.Protocol):
 
 
 def abort(transport: asyncio.Transport) -> None:
-    """End a connection by a reset: a polite end keeps a port for a minute, and there are few."""
+    """Close a connection with a TCP reset.
+
+    A normal close would tie up one of the limited ports for a minute.
+    """
     if not transport.is_closing():
         at_once = struct.pack("ii", 1, 0)
         transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, at_once)
@@ -154,7 +163,10 @@ def abort(transport: asyncio.Transport) -> None:
 
 
 async def dial(address: Address, login: Login) -> tuple[Line, bytes]:
-    """A connection that is logged in, and the server's OK. OSError, ServerError, ProtocolError."""
+    """Connect and log in, and return the connection and the server's OK payload.
+
+    Raise OSError, ServerError or ProtocolError on failure.
+    """
     _, line = await asyncio.get_running_loop().create_connection(Line, *address)
     try:
         first = await line.read()
@@ -178,7 +190,7 @@ async def dial(address: Address, login: Login) -> tuple[Line, bytes]:
 
 
 async def change_user(line: Line, login: Login) -> bytes:
-    """The server's OK to another login on a connection."""
+    """Log in again with COM_CHANGE_USER, and return the server's OK payload."""
     said, password = line.greeting, login.password.encode()
     proof = handshake.proof(said.plugin, password, said.challenge)
     who = b"%s\0%c%s%s\0" % (login.user.encode(), len(proof), proof, login.database.encode())
@@ -187,16 +199,16 @@ async def change_user(line: Line, login: Login) -> bytes:
 
 
 async def _proven(line: Line, password: bytes) -> bytes:
-    """The OK that follows whatever else the server asks."""
+    """Answer the server's authentication requests, and return its final OK payload."""
     challenge = line.greeting.challenge
     while (payload := await line.read())[:1] != b"\0":
         check_error(payload)
-        if payload == b"\x01\x03":  # caching_sha2_password knows the password
+        if payload == b"\x01\x03":  # caching_sha2_password has cached the password
             continue
         if payload[0] == 0xFE:
             plugin, _, challenge = payload[1:].partition(b"\0")
             answer = handshake.proof(plugin, password, challenge)
-        elif payload == b"\x01\x04":  # it does not: ask for its public key
+        elif payload == b"\x01\x04":  # not cached, so request the public key
             answer = b"\x02"
         else:
             answer = _sealed(password, challenge[:20], payload[1:])
@@ -210,5 +222,5 @@ def _sealed(password: bytes, challenge: bytes, key: bytes) -> bytes:
     seal: Any = _auth.sha2_rsa_encrypt
     try:
         return cast(bytes, seal(password, challenge, key))
-    except (RuntimeError, ValueError) as error:  # the package cryptography is missing; a bad key
+    except (RuntimeError, ValueError) as error:  # `cryptography` is missing or the key is bad
         raise ProtocolError(str(error)) from error

@@ -1,4 +1,6 @@
-"""The checks `packets`, `classify` and `digests`: parts of the reference that need no server."""
+"""The checks `packets`, `classify` and `digests`, which test parts of the reference without a
+server.
+"""
 
 from __future__ import annotations
 
@@ -46,8 +48,10 @@ _normalizer = functools.cache(Normalizer)
 
 
 def packets(data: bytes, _subject: object) -> None:
-    """Violation when the proxy ends a reply elsewhere than a second reading of the protocol does;
-    whatever it raises but ProtocolError escapes."""
+    """Raise Violation if the proxy and the independent parser disagree on where a reply ends.
+
+    Any exception except ProtocolError propagates.
+    """
     dialog = Dialog.read(bytes(4) + data[4:])
     if dialog.large:
         return
@@ -67,7 +71,9 @@ def packets(data: bytes, _subject: object) -> None:
 
 @st.composite
 def statements(draw: st.DrawFn) -> tuple[str, str]:
-    """A statement whose texts and comments have words that mean something, and what it does."""
+    """Draw a statement with misleading keywords in its strings and comments, and return it with its
+    true effect.
+    """
     words = st.lists(st.sampled_from(_WORDS), max_size=3).map(" ".join)
     gaps = st.sampled_from((" ", "\n", "\t ", " /* {} */ ", " -- {}\n", " # {}\n"))
     plain, text = draw(st.sampled_from(tuple(_KINDS))), ""
@@ -79,7 +85,7 @@ def statements(draw: st.DrawFn) -> tuple[str, str]:
 
 
 def classify(statement: tuple[str, str], _subject: object) -> None:
-    """Violation when a statement is taken for another kind."""
+    """Raise Violation if the proxy misclassifies the effect of a statement."""
     text, expected = statement
     effect = effect_of(text.encode())
     found = next((it for it in ("reads", "pins", "writes") if getattr(effect, it)), "does nothing")
@@ -90,7 +96,7 @@ def classify(statement: tuple[str, str], _subject: object) -> None:
 
 
 def digests(data: bytes, _subject: object) -> None:
-    """Violation when the proxy's digest is not that of the reference of target `sql`."""
+    """Raise Violation if the proxy's digest differs from that of the `sql` target's reference."""
     effect_of(data)
     text = data.decode("utf-8", "replace")
     found, expected = digest(text), _normalizer().digest(text)

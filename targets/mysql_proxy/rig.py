@@ -1,4 +1,5 @@
-"""The subject of the checks: a proxy on its stand, and the event loop in which they meet it."""
+"""The subject that the checks receive: a proxy, its servers, and the event loop that drives
+them."""
 
 from __future__ import annotations
 
@@ -21,34 +22,43 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
 LOOKS: Final = 20
-"""Looks in a second. They are counted instead of time, which goes on while a worker is paused."""
+"""The number of hang checks per second.
+
+Checks are counted instead of elapsed time, because the clock keeps running while a worker is
+paused.
+"""
 LONGEST_S: Final = 40
-"""Seconds of silence after which it does not matter what the servers do."""
+"""The number of seconds without traffic after which a hang is reported even if the servers are
+busy.
+"""
 _BUSY: Final = (
     "COUNT(*) - 1 FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Execute')"
 )
 
 
 class Rig(Running):
-    """A proxy, ready for test cases. Nothing starts before the first one: workers are forks."""
+    """A proxy prepared for test cases.
+
+    Nothing starts before the first test case, because workers are forked.
+    """
 
     stand: Stand
     tables: Tables
 
     def __init__(self, make: Callable[[], Stand]) -> None:
         self.clients: list[Client] = []
-        """Clients of the proxy in this test case."""
+        """The proxy's clients in the current test case."""
         self._direct: list[Client] = []
         self._lasting: list[Client] = []
         self._make = make
         self._loop: asyncio.AbstractEventLoop | None = None
         self._pid = 0
         self._bugs: list[BaseException] = []
-        """Errors that escaped from a proxy within this process."""
+        """The exceptions that escaped from an in-process proxy."""
         self._sleepers = 0
 
     def begin(self, pool: int) -> None:
-        """Begin a test case, with a pool of this size if the proxy can be told so."""
+        """Begin a test case, with a pool of `pool` connections if the proxy is configurable."""
         if self._loop is None or self._pid != os.getpid():
             self.stand, self._pid = self._make(), os.getpid()
             self._loop = asyncio.new_event_loop()
@@ -59,13 +69,16 @@ class Rig(Running):
             self.run(self._take_turn())
 
     def end(self) -> None:
-        """End a test case, with all of its connections."""
+        """End a test case and close its connections."""
         if self._loop is not None:
             self._loop.run_until_complete(self._end())
 
     @contextlib.contextmanager
     def case(self, pool: int) -> Iterator[None]:
-        """The context of a test case. Undecided when something happens to the farm's servers."""
+        """Run one test case within the block.
+
+        Raise Undecided if fuzzfarm's own servers fail meanwhile.
+        """
         self.begin(pool)
         try:
             yield
@@ -73,8 +86,11 @@ class Rig(Running):
             self.end()
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """The result of some work. Violation when the proxy hangs, ends a connection or breaks the
-        protocol; Undecided or FarmError when a server is to blame."""
+        """Run a coroutine and return its result.
+
+        Raise Violation if the proxy hangs, drops a connection or breaks the protocol. Raise
+        Undecided or FarmError instead if a server is to blame.
+        """
         assert self._loop is not None
         try:
             result = self._loop.run_until_complete(self._watched(work))
@@ -83,12 +99,12 @@ class Rig(Running):
             return result
         except BaseException as error:
             bugs, self._bugs = self._bugs, []
-            self.close()  # any connection may be in the middle of something
+            self.close()  # any connection may be in the middle of a command
             self.stand.examine()
             raise (bugs[0] if bugs else _named(error)) from None
 
     def close(self) -> None:
-        """End all that this process has started."""
+        """Stop everything that this process has started."""
         loop = self._loop
         if loop is None or self._pid != os.getpid():
             return
@@ -103,20 +119,20 @@ class Rig(Running):
         self._loop = None
 
     async def connect(self, collation: int = wire.UTF8, *, direct: bool = False) -> Client:
-        """A new client of the proxy, or of the primary."""
+        """Return a new client of the proxy, or of the primary if `direct` is true."""
         place = self.stand.place
         client = await place.connect(place.primary if direct else place.proxy, collation)
         (self._direct if direct else self.clients).append(client)
         return client
 
     async def leave(self, *clients: Client) -> None:
-        """Have clients go without a word, and let the proxy notice."""
+        """Disconnect clients abruptly, and wait for the proxy to notice."""
         for client in clients:
             client.line.abort()
         await self.stand.settle(sum(client.line.is_open for client in self.clients))
 
     async def wait(self, seconds: float) -> None:
-        """Let so many seconds pass in full, on the proxy's clock."""
+        """Let the full `seconds` pass on the proxy's clock."""
         self._sleepers += 1
         try:
             await (asyncio.sleep if self.stand.now_s is None else self.stand.pause)(seconds)
@@ -137,11 +153,14 @@ class Rig(Running):
             ) from None
 
     async def _take_turn(self) -> None:
-        """Have a small pool that workers share alone, until the test case ends: else each could
-        keep a part of it, and wait for the rest."""
+        """Take a lock on the proxy's pool until the test case ends.
+
+        Otherwise several workers could each hold part of a small pool and deadlock waiting for the
+        rest.
+        """
         holder = await self.connect(direct=True)
         while await holder.value("GET_LOCK('fuzzfarm_pool', 2)") != b"1":
-            await self.tables.primary.value("1")  # a sign of life
+            await self.tables.primary.value("1")  # traffic, so the wait is not seen as a hang
         await self.stand.pause(1.0)
 
     async def _end(self) -> None:
@@ -167,7 +186,7 @@ class Rig(Running):
         return task.result()
 
     async def _is_busy(self) -> bool:
-        """Whether a server still works for somebody."""
+        """Return whether any server is still executing a statement."""
         place = self.stand.place
         for address in (place.primary, *place.replicas):
             self._direct.append(await place.connect(address))
@@ -181,7 +200,7 @@ class Rig(Running):
 
 
 def _named(error: BaseException) -> BaseException:
-    """An error of a client as the broken promise that it shows."""
+    """Convert an error that a client received into the Violation that it indicates."""
     match error:
         case ProtocolError():
             return Violation(f"mysql_proxy: a malformed reply: {error}")
@@ -194,7 +213,7 @@ def _named(error: BaseException) -> BaseException:
 
 @contextlib.contextmanager
 def remarked() -> Iterator[None]:
-    """A context whose test case shows nothing if it is undecided; the run's summary tells it."""
+    """Suppress Undecided within the block, and report it in the run's summary instead."""
     try:
         yield
     except Undecided as nothing:

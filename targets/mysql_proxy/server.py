@@ -1,4 +1,4 @@
-"""The reference proxy as a program: `python -m fuzzfarm.targets.mysql_proxy.server`."""
+"""Runs the reference proxy as a program: `python -m fuzzfarm.targets.mysql_proxy.server`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.toolkit import faults
 
 
 def main() -> None:
-    """Serve until the process is ended."""
+    """Run the proxy until the process is terminated."""
     parser = argparse.ArgumentParser(
         description="A MySQL proxy that lets everybody in. Its own password is in $MYSQL_PWD."
     )

@@ -1,4 +1,4 @@
-"""Proxies with the servers behind them, as the checks meet them."""
+"""Test setups ("stands") that each consist of a proxy and its backend servers."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ listen mysql
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Place:
-    """Where a proxy and its servers listen, and who may use them."""
+    """The addresses of a proxy and its servers, and the login for all of them."""
 
     proxy: Address
     primary: Address
@@ -57,32 +57,40 @@ class Place:
 
 
 class Stand:
-    """A proxy that runs by itself, of which only addresses are known."""
+    """The base test setup: an external proxy of which only the addresses are known."""
 
     place: Place
     taps: tuple[Tap, ...] = ()
-    """Relays before the primary and each replica; none where the farm cannot come between."""
+    """The relays in front of the primary and each replica; empty if fuzzfarm cannot intercept that
+    traffic.
+    """
     pool = 0
-    """Connections to each server that it may have; 0: any number."""
+    """The proxy's maximum number of connections to each server, or 0 for no limit."""
     sticky_s = 0.0
-    """Seconds after a write until reads go to a replica again; 0: it does not promise that."""
+    """The seconds after a write until reads return to a replica, or 0 if the proxy does not promise
+    that.
+    """
     now_s: float | None = None
-    """Time on its clock; None: it has the real one."""
+    """The time on the proxy's virtual clock, or None if it uses real time."""
     patience = 10
-    """Seconds of silence, beside servers that have nothing to do, after which it hangs."""
+    """The number of seconds without traffic after which the proxy counts as hung if the servers are
+    idle.
+    """
 
     async def open(self) -> None:
-        """Start what this process needs for all of its test cases."""
+        """Start the resources that all test cases in this process share."""
 
     async def begin(self, pool: int) -> None:
-        """Begin a test case, with a pool of this size if it can be told so."""
+        """Begin a test case, with a pool of `pool` connections if the proxy is configurable."""
 
     async def pause(self, seconds: float) -> None:
-        """Let time pass; of real time, enough for a proxy to do what it has put off."""
+        """Let time pass. With a real clock, sleep only long enough for the proxy to finish deferred
+        work.
+        """
         await asyncio.sleep(min(seconds / 100, 0.6))
 
     async def settle(self, clients: int) -> None:  # noqa: ARG002 - only subclasses can count them
-        """Let it notice that only so many clients are left."""
+        """Wait for the proxy to notice that only `clients` clients remain."""
         await give_way(4)
 
     async def end(self) -> None:
@@ -91,14 +99,16 @@ class Stand:
             await tap.clear()
 
     def examine(self) -> None:
-        """Undecided when something has happened to servers of the farm's."""
+        """Raise Undecided if fuzzfarm's own servers have failed."""
 
     def close(self) -> None:
-        """End what `open` has started."""
+        """Stop the resources that `open` started."""
 
 
 class OnMariaDB(Stand):
-    """A proxy before the farm's servers, with a tap before each."""
+    """A proxy in front of fuzzfarm's own MariaDB servers, with a tap (a relay) in front of each
+    server.
+    """
 
     def __init__(self) -> None:
         self._backends = found = backends()
@@ -109,7 +119,7 @@ class OnMariaDB(Stand):
         self._listeners: list[asyncio.Server] = []
 
     def examine(self) -> None:
-        """Undecided when the servers had to be replaced."""
+        """Raise Undecided if the servers had to be restarted."""
         now = backends()
         if now.pids != self._backends.pids:
             raise Undecided(
@@ -127,63 +137,68 @@ class OnMariaDB(Stand):
 
 
 class Reference(OnMariaDB):
-    """The farm's own proxy in this process, a new one for each test case, on a virtual clock."""
+    """The reference proxy, which runs in this process on a virtual clock and is recreated for each
+    test case.
+    """
 
     sticky_s = 2.0
     patience = 1
     now_s: float = 0.0
 
     async def open(self) -> None:
-        """Listen for it, and for the taps."""
+        """Start listening for connections to the proxy and to the taps."""
         primary, replica = [await self._listen(tap.accept) for tap in self.taps]
         self._settings = Settings(
             primary, self.place.login, (replica,), pool_timeout_s=None, clock=lambda: self.now_s
         )
         self._proxy = Proxy(self._settings)
-        # Each test case has another proxy, so it is looked up for each connection.
+        # Each test case has a new proxy, so it is looked up for each connection.
         address = await self._listen(lambda: self._proxy.accept())  # noqa: PLW0108 - late binding
         self.place = dataclasses.replace(self.place, proxy=address)
 
     async def begin(self, pool: int) -> None:
-        """Make a proxy that has seen nothing."""
+        """Create a fresh proxy."""
         self.pool, self.now_s = pool, 0.0
         self._proxy = Proxy(dataclasses.replace(self._settings, max_connections=pool))
 
     async def pause(self, seconds: float) -> None:
-        """Set its clock forward."""
+        """Advance the proxy's virtual clock."""
         self.now_s += seconds
 
     async def settle(self, clients: int) -> None:
-        """Wait for the end of the other sessions."""
+        """Wait until the sessions of the disconnected clients have ended."""
         while len(self._proxy.sessions) > clients:
             await asyncio.wait(self._proxy.sessions, return_when=asyncio.FIRST_COMPLETED)
         await give_way(4)
 
     async def end(self) -> None:
-        """End the proxy."""
+        """Shut down the proxy and end the test case."""
         await self._proxy.close()
         await super().end()
 
 
 class Haproxy(OnMariaDB):
-    """HAProxy in TCP mode, before the primary."""
+    """HAProxy in TCP mode, in front of the primary."""
 
     _process: ServerProcess | None = None
 
     async def open(self) -> None:
-        """Start it."""
+        """Start HAProxy."""
         self._process = haproxy((await self._listen(self.taps[0].accept))[1])
         self.place = dataclasses.replace(self.place, proxy=(HOST, self._process.port), replicas=())
 
     def close(self) -> None:
-        """End it."""
+        """Stop HAProxy."""
         super().close()
         if self._process is not None:
             self._process.stop()
 
 
 def haproxy(behind: int) -> ServerProcess:
-    """HAProxy before the server at a port of 127.0.0.1. MissingError when it does not start."""
+    """Start HAProxy in front of a server port on 127.0.0.1.
+
+    Raise MissingError if it does not start.
+    """
     settings = descriptors.of_memory("haproxy")
 
     def command(port: int) -> list[str]:
@@ -199,7 +214,9 @@ def haproxy(behind: int) -> ServerProcess:
 
 
 def served(servers: Backends, *words: str) -> ServerProcess:
-    """The reference as a program before the primary; `words` are further arguments."""
+    """Start the reference proxy as a process in front of the primary, with `words` as extra
+    arguments.
+    """
     command = [sys.executable, "-P", "-m", f"{__package__}.server", str(servers.ports[0]), *words]
     command += ["--user", servers.name, "--schema", servers.name, "--port"]
     variables = {**python_variables(), "MYSQL_PWD": servers.password}

@@ -1,4 +1,5 @@
-"""The suite `statistics` and the check `counts`: statements are counted exactly, and quickly."""
+"""The suite `statistics` and the check `counts`: the proxy counts statements exactly and
+quickly."""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 RATE: Final = 100_000
-"""Digests in a CPU second, at least."""
+"""The minimum number of digests per CPU second."""
 _SHORT: Final = (
     "SELECT * FROM users WHERE id = {0}",
     "SELECT name FROM t WHERE id IN ({0}, 7, 9)",
@@ -33,7 +34,10 @@ _REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VAL
 
 
 def check(data: bytes, _subject: object) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario that `data` names and return its measurements.
+
+    Raise Violation if it fails.
+    """
     name, scale = scenario.read(data, SCENARIOS)
     return SCENARIOS[name](scale)
 
@@ -44,7 +48,9 @@ def _require(what: str, found: object, expected: object) -> None:
 
 
 def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
-    """The sum of each metric, and the labels of digests, read from Prometheus's text."""
+    """Parse the Prometheus output, and return the total of each metric and the set of digest
+    labels.
+    """
     registry = CollectorRegistry()
     registry.register(statistics)
     sums, labels = collections.defaultdict[str, float](float), set()
@@ -58,7 +64,9 @@ def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
 
 
 def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> int:
-    """Have threads record at once; returns the most entries that any of them saw."""
+    """Record statements from concurrent threads, and return the highest entry count that any thread
+    saw.
+    """
     most = [0] * threads
 
     def work(thread: int) -> None:
@@ -67,7 +75,7 @@ def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> i
             most[thread] = max(most[thread], len(statistics.entries))
 
     usual_s = sys.getswitchinterval()
-    sys.setswitchinterval(1e-4)  # or each thread would be done before the next one begins
+    sys.setswitchinterval(1e-4)  # otherwise each thread finishes before the next starts
     try:
         at_once(threads, work)
     finally:
@@ -84,7 +92,10 @@ def _threads(scale: float) -> str:
 
 
 def _cpu_s(texts: Sequence[str]) -> float:
-    """CPU seconds for the digests of all, the best of five: neighbours only ever slow it."""
+    """Return the CPU seconds needed to digest all texts.
+
+    The best of five runs is used, because other load only adds time.
+    """
     times = []
     for _ in range(5):
         began_s = time.thread_time()
@@ -144,7 +155,7 @@ SCENARIOS: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Record:
-    """One statement, which is its own digest."""
+    """One statement to record, whose text is its own digest."""
 
     text: str
     took_s: float
@@ -153,11 +164,11 @@ class Record:
 
 
 Plan = tuple[int, int, list[Record | None]]
-"""Most digests, most labels, and statements; None is a reset."""
+"""The digest limit, the label limit and the statements to record, in which None means a reset."""
 
 
 def strategy() -> st.SearchStrategy[Plan]:
-    """Plans with limits that are soon reached."""
+    """Return a strategy for plans with limits that are reached quickly."""
     texts = st.sampled_from(("SELECT a", "SHOW b", "DO ?", "é" * 40, "é" * 41, 'USE `"\\\n`'))
     times = st.sampled_from((0.0, 0.25, 1.0, 1.5, 16.0))
     record = st.builds(Record, texts, times, st.booleans(), st.integers(0, 9))
@@ -166,7 +177,8 @@ def strategy() -> st.SearchStrategy[Plan]:
 
 
 def counts(plan: Plan, _subject: object) -> None:
-    """Violation when entries or metrics are not the sums of what was recorded."""
+    """Raise Violation if the entries or metrics differ from the totals of the recorded
+    statements."""
     digests, labels, steps = plan
     statistics, refused = Statistics(digests, labels), 0
     kept: dict[str, list[Record]] = {}

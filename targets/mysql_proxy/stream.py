@@ -1,4 +1,6 @@
-"""The check `stream`: however bytes flow and whoever dies, each reply reaches its own client."""
+"""The check `stream`: each reply reaches the right client despite split packets, delays and
+disconnects.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,10 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 POOL: Final = 2
 SMALL: Final = (0, 1, 250, 251, 4000)
 SIZES: Final = (*SMALL * 30, *(65535, 65536, 300_000) * 12, MAX_PAYLOAD - 15, MAX_PAYLOAD + 1)
-"""Bytes of a value. With the last two a row just fills a packet, or begins as an end does."""
+"""Value sizes in bytes.
+
+The last two make a row exactly fill a packet, or start with the EOF byte.
+"""
 SHAPES: Final = ("one row", "two rows", "two results", "an error", "in a transaction", "long query")
 READERS: Final = ("reads", "reads", "reads slowly", "leaves at once", "leaves within the reply")
 _MARK: Final = re.compile(r"mark-\d\d-\d\d")
@@ -30,7 +35,8 @@ _LATE_MARK: Final = "mark-99-00"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Exchange:
-    """One query: what client and server do, and the sizes of the pieces that they send."""
+    """One query, the behavior of the client and the server, and the chunk sizes in which they
+    send."""
 
     shape: str
     size: int
@@ -41,7 +47,7 @@ class Exchange:
 
 
 def strategy() -> st.SearchStrategy[list[list[Exchange]]]:
-    """The queries of up to five clients, which all begin at once."""
+    """Return a strategy for the queries of up to five concurrent clients."""
     exchange = st.builds(
         Exchange,
         shape=st.sampled_from(SHAPES),
@@ -55,7 +61,7 @@ def strategy() -> st.SearchStrategy[list[list[Exchange]]]:
 
 
 def check(plan: list[list[Exchange]], rig: Rig) -> None:
-    """Violation for a reply that is wrong, and for a pool that is not whole afterwards."""
+    """Raise Violation if a reply is wrong, or if the pool has shrunk or grown afterwards."""
     with remarked(), rig.case(POOL):
         rig.run(_play(plan, rig))
 
@@ -70,17 +76,21 @@ async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
     for tap in stand.taps:
         if tap.most > stand.pool > 0:
             raise Violation("stream: more connections than the pool may have", f"{tap.most}")
-        while len(tap.open) > stand.pool:  # the rig says it if this never ends
+        while len(tap.open) > stand.pool:  # the rig reports a hang if this never ends
             await asyncio.sleep(0.001)
-        for relay in tap.open:  # as a server does with idle ones
+        for relay in tap.open:  # close idle connections, as a server would
             relay.end()
     await give_way(4)
     await _require_whole(rig)
 
 
 async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
-    """As many clients as the pool has connections read at once, then have a transaction at once.
-    `one_more` asks meanwhile: a pool that exceeds its size shows it without the luck of a race."""
+    """Require that the whole pool is usable, with concurrent reads and then concurrent
+    transactions.
+
+    With `one_more`, an extra client sends a query meanwhile. That exposes a pool that exceeds its
+    size without depending on a race.
+    """
     clients = [await rig.connect() for _ in range(min(rig.stand.pool or POOL, POOL))]
     await _read_at_once(rig, clients)
     for number, client in enumerate(clients):
@@ -90,7 +100,7 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
         await rig.leave(*clients)
         return
     late, (text, rows) = await rig.connect(), query("one row", 1, _LATE_MARK)
-    await late.send(wire.QUERY + f"BEGIN; {text}".encode())  # for the server that the others hold
+    await late.send(wire.QUERY + f"BEGIN; {text}".encode())  # BEGIN needs the busy primary
     await give_way(4)
     await rig.leave(*clients)
     _judge(await late.answer(), _LATE_MARK, rows, is_harmed=False)
@@ -98,8 +108,11 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
 
 
 async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
-    """Have each client read; where the farm can, it holds the replies until all queries have
-    reached a server. Else one connection to a replica would do for all."""
+    """Send one read from each client.
+
+    If there are taps, hold the replies until every query has reached a server; otherwise one
+    replica connection could serve them all.
+    """
     taps = rig.stand.taps if rig.stand.pool else ()
     marks = [f"mark-9{number}-00" for number in range(len(clients))]
     for tap in taps:
@@ -108,7 +121,7 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     for client, mark in zip(clients, marks, strict=True):
         await client.send(wire.QUERY + query("one row", 1, mark)[0].encode())
     while taps and any(all(mark.encode() in tap.mishaps for tap in taps) for mark in marks):
-        await asyncio.sleep(0.001)  # the rig says it if this never ends
+        await asyncio.sleep(0.001)  # the rig reports a hang if this never ends
     for tap in taps:
         tap.gate.set()
     for client, mark in zip(clients, marks, strict=True):
@@ -126,10 +139,10 @@ async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
 
 
 async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> bool:
-    """Send a query and judge its reply; returns whether the connection is of further use."""
+    """Send a query and check its reply. Return whether the connection is still usable."""
     way = exchange.server if rig.stand.taps else "answers"
     if way == "says it twice" and exchange.size not in SMALL:
-        way = "answers"  # the surplus would not come in one piece with the reply
+        way = "answers"  # the duplicate would not arrive together with the reply
     for tap in rig.stand.taps:
         tap.mishaps[mark.encode()] = Mishap(way, exchange.cuts, exchange.percent)
     text, rows = query(exchange.shape, exchange.size, mark)
@@ -156,7 +169,10 @@ async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> 
 
 
 def query(shape: str, size: int, mark: str) -> tuple[str, tuple[Row, ...]]:
-    """A query with a value of `size` bytes, and its rows; none: it fails, and names its mark."""
+    """Return a query with a value of `size` bytes, and its expected rows.
+
+    A query with no expected rows fails with an error that contains its mark.
+    """
     value = f"'{'x' * size}'" if shape == "long query" else f"REPEAT('x', {size})"
     one, row = f"SELECT /* {mark} */ {value} AS v, '{mark}' AS m", (b"x" * size, mark.encode())
     if shape == "an error":

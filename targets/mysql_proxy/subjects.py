@@ -1,4 +1,4 @@
-"""Adapters: the reference, HAProxy, and a proxy of the user's by its address."""
+"""Adapters for the reference proxy, HAProxy, and the user's own proxy at an address."""
 
 from __future__ import annotations
 
@@ -18,21 +18,24 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import liveness
 
 _LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
-"""Error codes of a client that reaches no server."""
+"""The client error codes which mean that the server is unreachable."""
 
 
 def reference() -> Rig:
-    """The farm's own proxy."""
+    """Return the subject for the reference proxy."""
     return Rig(Reference)
 
 
 def haproxy() -> Rig:
-    """The `haproxy` that the system has."""
+    """Return the subject for the installed `haproxy`."""
     return Rig(Haproxy)
 
 
 def at_address(address: str) -> Rig:
-    """The proxy at `host:port`. FarmError unless the project says what is behind it."""
+    """Return the subject for the proxy at `host:port`.
+
+    Raise FarmError unless its primary and login are configured.
+    """
     entry = attached_servers.at(address, "mysql_proxy")
     if entry is None or not (entry.primary and entry.user and entry.schema):
         raise FarmError(
@@ -45,7 +48,10 @@ def at_address(address: str) -> Rig:
 
 
 class _Theirs(Stand):
-    """A proxy of the user's. FarmError when it, or a server behind it, lets nobody in."""
+    """The user's own proxy.
+
+    The constructor raises FarmError if it cannot log in to the proxy or a backend server.
+    """
 
     def __init__(self, entry: attached_servers.Attached, *, was_up: bool) -> None:
         """`was_up` means that the job has reached the servers, so a lost one is gone."""
@@ -96,6 +102,6 @@ def _log_in(address: Address, login: Login) -> None:
 
 
 def _address(text: str) -> Address:
-    """Host and port. FarmError unless they are on loopback."""
+    """Return the host and port of an address. Raise FarmError unless it is a loopback address."""
     host, _, port = parse(f"mysql_proxy@tcp://{text}").argument.rpartition(":")
     return host.strip("[]"), int(port)

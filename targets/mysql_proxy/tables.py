@@ -1,4 +1,4 @@
-"""The tables of one worker on the servers, which it reaches without the proxy."""
+"""Manages one worker's tables through direct connections to the servers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 LOCKED: Final = 1205
-"""Code of the error for a lock that was waited for in vain."""
+"""The error code for a lock wait timeout."""
 _MAKE: Final = (
     "DROP TABLE IF EXISTS {0}; CREATE TABLE {0} "
     "(id INT PRIMARY KEY AUTO_INCREMENT, v BIGINT NOT NULL DEFAULT 0) ENGINE=InnoDB; "
@@ -23,20 +23,24 @@ _MAKE: Final = (
 
 
 class Tables:
-    """Two tables that begin alike: one for clients of the proxy, one for their direct twins. A
-    third has a mark that shows how far a replica has come."""
+    """Two initially identical tables, one for proxied clients and one for their direct twins.
+
+    A third table holds a marker that shows a replica's progress.
+    """
 
     def __init__(self, primary: Client, replicas: list[Client]) -> None:
         self.primary = primary
         self.replicas = replicas
         self.ids: list[bytes | None] = []
-        """`@@server_id` of the primary and of each replica."""
+        """The `@@server_id` of the primary and of each replica."""
         self.proxied = self.direct = self._mark = ""
-        """Names of the tables."""
+        """The names of the three tables."""
         self.is_changed = True
 
     async def claim(self) -> None:
-        """Take the first names that no other worker has: a run uses the tables of the last one."""
+        """Reserve the lowest table number that no other worker holds, so that later runs reuse the
+        tables.
+        """
         self.ids = [await server.value("@@server_id") for server in (self.primary, *self.replicas)]
         for number in itertools.count():
             if await self.primary.value(f"GET_LOCK('fuzzfarm_{number}', 0)") == b"1":
@@ -45,13 +49,16 @@ class Tables:
         await self.primary.rows("SET lock_wait_timeout = 10; " + _MAKE.format(self._mark))
 
     async def renew(self) -> None:
-        """Give both tables their first three rows, on all servers."""
+        """Reset both tables to their three initial rows on all servers."""
         if self.is_changed:
             await self.change(_MAKE)
             self.is_changed = False
 
     async def change(self, statements: str) -> None:
-        """Run statements in which `{0}` is a table on both. No client may have a transaction."""
+        """Run statements on both tables, with `{0}` as the table name.
+
+        No client may have an open transaction.
+        """
         self.is_changed = True
         try:
             await self.primary.rows(";".join(map(statements.format, (self.proxied, self.direct))))
@@ -62,14 +69,14 @@ class Tables:
         await self.replicate()
 
     async def replicate(self) -> None:
-        """Wait until the replicas have all that was committed."""
+        """Wait until the replicas have applied all committed writes."""
         if not self.replicas:
             return
         mark = secrets.randbits(60)
         await self.primary.rows(f"UPDATE {self._mark} SET v = {mark} WHERE id = 1")
         for replica in self.replicas:
             for turn in range(500):
-                with contextlib.suppress(ServerError):  # the table is not there yet
+                with contextlib.suppress(ServerError):  # the table is not replicated yet
                     if await replica.rows(f"SELECT 1 FROM {self._mark} WHERE v = {mark}"):
                         break
                 await asyncio.sleep(turn / 4000)
@@ -77,7 +84,7 @@ class Tables:
                 raise FarmError("a replica does not follow its primary: see SHOW REPLICA STATUS")
 
     def is_primary(self, server_id: bytes | None) -> bool:
-        """Whether the server that answered is the primary. FarmError for one that is not known."""
+        """Return whether a server ID is the primary's. Raise FarmError if the ID is unknown."""
         if server_id not in self.ids:
             raise FarmError(
                 f"a server with the id {(server_id or b'').decode()} answers through the proxy: "

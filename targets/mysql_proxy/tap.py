@@ -1,4 +1,5 @@
-"""A relay between a proxy and a server, which sees the commands and can spoil the replies."""
+"""A relay between a proxy and a server, which records commands and injects failures into
+replies."""
 
 from __future__ import annotations
 
@@ -16,51 +17,51 @@ from fuzzfarm.targets.mysql_proxy.client import give_way, pieces
 
 LATE_S: Final = 0.005
 SEEN_BYTES: Final = 200
-"""Bytes of a command that are kept and searched."""
+"""The number of leading bytes of a command that are recorded and searched."""
 Way = Literal["answers", "is late", "dies", "says it twice"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Mishap:
-    """What a server does with one reply, which it sends in pieces of the sizes `cuts`."""
+    """A failure to inject into one reply, which is sent in chunks of the sizes in `cuts`."""
 
     way: Way
     cuts: Sequence[int]
     percent: int
-    """Part of the reply that comes before it is late or dies."""
+    """The percentage of the reply that is sent before the delay or disconnect."""
 
 
 class Tap:
-    """All connections to the server at an address, since `begin`."""
+    """The relayed connections to one server in the current test case."""
 
     def __init__(self, server: wire.Address) -> None:
         self.server = server
         self.relays: list[Relay] = []
         self.mishaps: dict[bytes, Mishap] = {}
-        """Text in a query → what happens to its reply, once."""
+        """The failure to inject once into a reply, keyed by a marker in the query."""
         self.tasks: set[asyncio.Task[None]] = set()
         self.most = 0
-        """Largest number of connections that were in use at once."""
+        """The highest number of connections that were in use at once."""
         self.moved_bytes = 0
         self.gate = asyncio.Event()
-        """While it is not set, replies that have a mishap wait."""
+        """An event that holds back the replies listed in `mishaps` until it is set."""
         self.gate.set()
 
     @property
     def open(self) -> list[Relay]:
-        """Connections that have not ended."""
+        """The connections that are still open."""
         return [relay for relay in self.relays if relay.is_open]
 
     def accept(self) -> Relay:
-        """The tap's end of a new connection of the proxy's."""
+        """Return the tap's end of a new connection from the proxy."""
         return Relay(self)
 
     def seen(self, kind: bytes) -> int:
-        """Number of the commands that began with these bytes."""
+        """Return the number of recorded commands that start with `kind`."""
         return sum(one.startswith(kind) for relay in self.relays for one in relay.commands)
 
     async def clear(self) -> None:
-        """End all connections, and forget them."""
+        """Close and forget all connections."""
         for relay in self.open:
             relay.end()
         self.gate.set()
@@ -69,7 +70,7 @@ class Tap:
 
 
 class Relay(asyncio.Protocol):
-    """One connection: the end that the proxy talks to."""
+    """One relayed connection. This object is the end that faces the proxy."""
 
     _near: asyncio.Transport
 
@@ -77,7 +78,7 @@ class Relay(asyncio.Protocol):
         self.is_open = True
         self.commands: collections.deque[bytes] = collections.deque(maxlen=1000)
         self.statements: dict[bytes, bytes] = {}
-        """Number → text of the prepared statements that the server has."""
+        """The text of each statement that is prepared on the server, keyed by statement ID."""
         self.far: asyncio.Transport | None = None
         self._tap = tap
         self._packets = PacketReader()
@@ -85,13 +86,13 @@ class Relay(asyncio.Protocol):
         self._held: _Held | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Connect to the server, which speaks first."""
+        """Connect to the server, which sends the first packet."""
         self._near = cast(asyncio.Transport, transport)
         self._tap.relays.append(self)
         self._spawn(self._dial())
 
     def data_received(self, data: bytes) -> None:
-        """Hand on what the proxy says."""
+        """Record the proxy's commands and forward its bytes to the server."""
         self._tap.moved_bytes += len(data)
         for packet in self._packets.feed(data):
             if packet.sequence == 0:
@@ -100,11 +101,11 @@ class Relay(asyncio.Protocol):
             self.far.write(data)
 
     def connection_lost(self, _error: Exception | None) -> None:
-        """End the other side."""
+        """Close the connection to the server."""
         self.end()
 
     def answered(self, data: bytes) -> None:
-        """Hand on what the server says."""
+        """Forward the server's bytes to the proxy, or hold them back to inject a failure."""
         self._tap.moved_bytes += len(data)
         if self._preparing and data[4:5] == b"\0":
             self.statements[data[5:9]] = self._preparing
@@ -116,7 +117,7 @@ class Relay(asyncio.Protocol):
             self._held = None
 
     def end(self) -> None:
-        """End both sides."""
+        """Close both connections."""
         self.is_open = False
         wire.abort(self._near)
         if self.far is not None:
@@ -148,7 +149,8 @@ class Relay(asyncio.Protocol):
             self.end()
         elif mishap.way == "is late":
             await asyncio.sleep(LATE_S)
-        # With the reply's end: what comes behind the next command, no proxy can tell from a reply.
+        # The duplicate is sent together with the end of the reply. If it arrived after the next
+        # command, no proxy could distinguish it from a real reply.
         self._write(reply[at:] + (reply if mishap.way == "says it twice" else b""))
 
     def _write(self, data: bytes) -> None:
@@ -170,7 +172,7 @@ class Relay(asyncio.Protocol):
 
 
 class _Far(asyncio.Protocol):
-    """The end of a relay that the server talks to."""
+    """The end of a relay that faces the server."""
 
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
@@ -186,7 +188,7 @@ class _Far(asyncio.Protocol):
 
 
 class _Held:
-    """A reply that is kept until it is complete."""
+    """A reply that is buffered until it is complete."""
 
     def __init__(self, mishap: Mishap) -> None:
         self.mishap = mishap
@@ -196,7 +198,7 @@ class _Held:
         next(self._reader)
 
     def is_complete(self, data: bytes) -> bool:
-        """Whether it is, with these further bytes."""
+        """Add bytes to the reply, and return whether it is now complete."""
         self.data += data
         try:
             for packet in self._packets.feed(data):

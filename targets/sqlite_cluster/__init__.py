@@ -1,4 +1,4 @@
-"""Clusters with one SQLite database: one node writes, the others follow, and no row is lost."""
+"""A replicated SQLite cluster that must not lose committed rows."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The endpoint of a node for MySQL clients: it lets everybody in, and answers one after the other.
+"""A node's endpoint for MySQL clients, which accepts any login and answers commands in order.
 
-It speaks protocol 10 without encryption, prepared statements or compression. Clients are told that
-a backslash in a text is a backslash, as SQLite has it.
+It implements protocol 10 without encryption, prepared statements or compression. It announces
+NO_BACKSLASH_ESCAPES, because SQLite treats a backslash as an ordinary character.
 """
 
 from __future__ import annotations
@@ -41,17 +41,22 @@ PING: Final = 14
 AUTOCOMMIT: Final = 2
 STATUS: Final = AUTOCOMMIT | NO_BACKSLASH_ESCAPES
 MORE: Final = CONNECT_ATTRIBUTES | LENENC_AUTH
-"""Capabilities that clients claim in any case: not offered, they would leave out what belongs to
-them."""
+"""Capabilities that clients always claim.
+
+Unless they are offered, clients omit the matching fields.
+"""
 LOGIN_S: Final = 10.0
-"""Seconds that a client has to say who it is."""
+"""The number of seconds that a client has to log in."""
 MOST_BYTES: Final = 1 << 20
-"""Size of the largest command."""
+"""The maximum size of a command."""
 _CHUNK_BYTES: Final = 1 << 16
 _NAME_CHARACTERS: Final = 62
-"""Characters of a column's name that are told: its length has one byte, a character up to four."""
+"""The number of characters of a column name that are sent.
+
+Its length must fit one byte, and a character takes up to four.
+"""
 _TYPES: Final = {int: (8, 63), float: (5, 63), bytes: (252, 63)}
-"""Type of Python → type and character set of a column; all others are texts."""
+"""The column type and character set for each Python type. All other types are sent as text."""
 
 
 class Session:
@@ -68,7 +73,7 @@ class Session:
         self._sequence = 0
 
     async def run(self) -> None:
-        """Serve until the client leaves, or breaks the protocol."""
+        """Serve the client until it disconnects or violates the protocol."""
         with contextlib.closing(self._writer), contextlib.suppress(OSError, EOFError):
             try:
                 await self._greet()
@@ -87,14 +92,14 @@ class Session:
         await self._write(_ok(0))
 
     async def _obey(self, command: bytes) -> bool:
-        """Answer a command; False when the client says goodbye."""
+        """Answer a command. Return False if the client quits."""
         kind = command[0] if command else 0
         if kind == QUIT:
             return False
         try:
             if kind == QUERY:
                 answer = await self._queries.run(_text(command[1:]))
-            elif kind in (PING, USE):  # there is one database, whatever it is called
+            elif kind in (PING, USE):  # any name selects the only database
                 answer = Answer()
             else:
                 text = f"no such command: {kind}; possible are QUIT, INIT_DB, QUERY and PING"
@@ -106,7 +111,10 @@ class Session:
         return True
 
     async def _read(self) -> bytes:
-        """The next payload. EOFError at the end of the stream, ServerError for one too large."""
+        """Return the next payload.
+
+        Raise EOFError at the end of the stream, and ServerError if the payload is too large.
+        """
         size = 0
         while not self._waiting:
             chunk = await self._reader.read(_CHUNK_BYTES)
@@ -144,7 +152,7 @@ def _error(error: ServerError) -> bytes:
 
 
 def _table(answer: Answer) -> list[bytes]:
-    """The payloads of an answer with columns."""
+    """Return the payloads of a result set."""
     payloads = [write_integer(len(answer.columns))]
     for number, name in enumerate(answer.columns):
         kinds = {type(row[number]) for row in answer.rows if row[number] is not None}

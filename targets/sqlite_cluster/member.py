@@ -1,4 +1,5 @@
-"""A node as its own process has it: on this machine's clock and disk, with a log of its roles."""
+"""Runs a node in a real process, with the system clock, a real disk and a log of its role
+changes."""
 
 from __future__ import annotations
 
@@ -17,7 +18,7 @@ LOG: Final = logging.getLogger("node")
 
 @dataclasses.dataclass(slots=True)
 class Machine:
-    """The machine that a process runs on, under an address of its own."""
+    """The real host of a node, with the node's own loopback address."""
 
     name: str
     address: str
@@ -25,34 +26,37 @@ class Machine:
     random: random.Random = dataclasses.field(default_factory=random.Random)
 
     def time(self) -> float:
-        """Seconds since 1970."""
+        """Return the seconds since 1970."""
         return time.time()
 
     def monotonic(self) -> float:
-        """Seconds of a clock that nobody sets."""
+        """Return the seconds of a monotonic clock."""
         return time.monotonic()
 
 
 class Member(Node):
-    """Node that logs each change of its role: `stop ROLE`, then `start ROLE in epoch NUMBER`, and
-    `healthy ROLE` once a row of this epoch counts here."""
+    """A node that logs each role change.
+
+    It logs `stop ROLE`, then `start ROLE in epoch NUMBER`, and `healthy ROLE` once it has applied
+    an entry of that epoch.
+    """
 
     def __init__(self, machine: Machine, peers: Mapping[str, str], *, founds: bool) -> None:
         self.name = machine.name
         self.peers = dict(sorted(peers.items()))
-        """Name of each node → its address."""
+        """The address of each node, by name."""
         self._role = ""
         self._is_healthy = False
         super().__init__(machine, peers, founds=founds)
 
     @property
     def role(self) -> str:
-        """What it does for the cluster: `primary` or `replica`."""
+        """The node's role: `primary` or `replica`."""
         return self._role
 
     @role.setter
     def role(self, role: str) -> None:
-        # Logged whenever it is set: what is done twice has to show.
+        # Every assignment is logged, so that a redundant role change is visible.
         if self._role:
             LOG.info("stop %s", self._role)
         self._role, self._is_healthy = role, False

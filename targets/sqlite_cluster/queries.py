@@ -1,7 +1,7 @@
-"""Statements of clients, which SQLite runs on the database of one node.
+"""Runs clients' SQL statements on the SQLite database of one node.
 
-A statement runs in a transaction that is always rolled back. What it would change is written by the
-node instead, so that the rows reach the others before they count.
+Each statement runs in a transaction that is always rolled back. Its changes are written through the
+node's log instead, so that they are replicated before they are committed.
 """
 
 from __future__ import annotations
@@ -21,13 +21,19 @@ from fuzzfarm.targets.sqlite_cluster.member import Member
 from fuzzfarm.targets.sqlite_cluster.reference.node import CLAIM, Refused, Unknown
 
 MOST_ROWS: Final = 10_000
-"""Number of rows that an answer may have."""
+"""The maximum number of rows in a result."""
 MOST_STEPS: Final = 5_000_000
-"""Number of steps that SQLite may take for a statement: a node is silent for others meanwhile."""
+"""The maximum number of SQLite VM steps for a statement.
+
+The node cannot answer its peers meanwhile.
+"""
 MOST_BYTES: Final = 1 << 14
-"""Size of the largest value that SQLite may make."""
+"""The maximum size of a value in SQLite."""
 MOST_ROW_BYTES: Final = 12_000
-"""Size of a row as JSON: nodes send 200 of them in one line, and wait 2 seconds for the answer."""
+"""The maximum size of a row as JSON.
+
+Nodes send up to 200 rows in one line, with a timeout of 2 seconds.
+"""
 _TABLES: Final = """
 PRAGMA synchronous = OFF;  -- nothing is committed here
 CREATE TEMP TABLE nodes (name TEXT PRIMARY KEY, address TEXT, is_there INTEGER, role TEXT);
@@ -41,8 +47,10 @@ _FOR_NOTHING: Final = re.compile(
     r"\s*(?:SET\s+(?:@@session\.)?(?:NAMES|AUTOCOMMIT)\b[^;]*|COMMIT\s*);?\s*",
     re.IGNORECASE,
 )
-"""Statements that drivers send by themselves, and that change nothing here: texts are UTF-8, and
-each write counts at once."""
+"""Statements that drivers send automatically.
+
+They have no effect, because text is always UTF-8 and each write commits immediately.
+"""
 _POSSIBLE: Final = (
     "possible are SELECT of the tables rows and nodes, INSERT and REPLACE into rows, and UPDATE of"
     " its value, without transactions"
@@ -51,7 +59,7 @@ _POSSIBLE: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """The columns and rows of a statement; without columns, only how many rows it wrote."""
+    """A statement's columns and rows, or the number of rows written if it has no columns."""
 
     columns: tuple[str, ...] = ()
     rows: Sequence[tuple[Any, ...]] = ()
@@ -59,10 +67,10 @@ class Answer:
 
 
 class Queries:
-    """SQL for one node; `file` is the database that it keeps."""
+    """The SQL interface of one node, whose database is `file`."""
 
     def __init__(self, node: Member, file: pathlib.Path, port: int) -> None:
-        """`port` is that of MySQL clients, on all nodes."""
+        """`port` is the port for MySQL clients, which is the same on all nodes."""
         self._node = node
         self._port = port
         self._connection = sqlite3.connect(file, isolation_level=None)
@@ -70,20 +78,23 @@ class Queries:
         self._connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MOST_BYTES)
         self._turn = asyncio.Lock()
         self._writes = False
-        """Whether the last statement that SQLite looked at would write rows."""
+        """Whether the statement that SQLite compiled last would write rows."""
 
     def close(self) -> None:
-        """Let go of the file."""
+        """Close the database connection."""
         self._connection.close()
 
     async def run(self, statement: str) -> Answer:
-        """Answer of a statement, once the rows that it writes count. ServerError when it fails."""
+        """Run a statement and return its answer once its writes are committed.
+
+        Raise ServerError if it fails.
+        """
         if _FOR_NOTHING.fullmatch(statement):
             return Answer()
         async with self._turn:
             answer, changes = self._rehearse(statement)
             writes = [asyncio.create_task(self._node.write(*row)) for row in changes]
-            await asyncio.sleep(0)  # now they are in the log, where the next statement sees them
+            await asyncio.sleep(0)  # lets the writes reach the log before the next statement
         try:
             await asyncio.gather(*writes)
         except Refused:
@@ -94,13 +105,13 @@ class Queries:
         return answer
 
     def _rehearse(self, statement: str) -> tuple[Answer, list[tuple[str, str]]]:
-        """The answer, and the rows that have to be written for it."""
+        """Run a statement and roll it back. Return its answer and the rows that it would write."""
         connection = self._connection
         connection.execute("BEGIN")
         try:
             connection.executemany("INSERT INTO nodes VALUES (?, ?, ?, ?)", self._nodes())
             with self._cursor(f"EXPLAIN {statement}"):
-                pass  # nothing runs, but now it is known whether it would write
+                pass  # compiling alone reveals whether the statement writes
             if self._writes:
                 self._add_pending()
             with self._cursor(statement) as cursor:
@@ -113,7 +124,7 @@ class Queries:
         return dataclasses.replace(answer, written=len(changes)), changes
 
     def _add_pending(self) -> None:
-        """Add rows that are in the log and do not count yet: a key must not be inserted twice."""
+        """Insert the uncommitted rows of the log, so that a duplicate key is detected."""
         database = self._node.database
         pending = [(one.key, one.value) for one in database.log[database.applied :] if one.key]
         self._connection.executemany("INSERT OR REPLACE INTO rows VALUES (?, ?)", pending)
@@ -121,11 +132,13 @@ class Queries:
 
     @contextlib.contextmanager
     def _cursor(self, statement: str) -> Iterator[sqlite3.Cursor]:
-        """The cursor of a client's statement, which may not do everything. ServerError when it
-        fails."""
+        """Run a client's statement with limits on its permissions and steps, and yield its cursor.
+
+        Raise ServerError if it fails.
+        """
         connection, self._writes = self._connection, False
         connection.set_authorizer(self._authorize)
-        connection.set_progress_handler(lambda: True, MOST_STEPS)  # True ends the statement
+        connection.set_progress_handler(lambda: True, MOST_STEPS)  # True aborts the statement
         try:
             with contextlib.closing(connection.execute(statement)) as cursor:
                 yield cursor
@@ -136,7 +149,7 @@ class Queries:
             connection.set_authorizer(None)
 
     def _failure(self, error: Exception) -> ServerError:
-        """The error that MySQL has for one of SQLite."""
+        """Return the MySQL error that corresponds to an SQLite error."""
         text = f"{str(error).rstrip('.')}; {_POSSIBLE}"
         match getattr(error, "sqlite_errorname", ""):
             case "SQLITE_CONSTRAINT_PRIMARYKEY":
@@ -161,7 +174,10 @@ class Queries:
         return ServerError(1290, b"HY000", f"this node is a replica and read-only: {told}")
 
     def _nodes(self) -> list[tuple[str, str, bool, str | None]]:
-        """Name and address of each node, whether it is there, and its role; None: nobody knows."""
+        """Return each node's name, address, liveness and role.
+
+        The role is None for a node that is down.
+        """
         node = self._node
         claim = (node.gossip.store.get(CLAIM) or b"").decode()
         there = node.gossip.members()
@@ -177,7 +193,10 @@ class Queries:
     def _authorize(
         self, action: int, table: str | None, column: str | None, _file: str | None, by: str | None
     ) -> int:
-        """Whether a part of a statement may run; `by` is the trigger that it belongs to."""
+        """Allow or deny one action of a statement.
+
+        `by` is the trigger that performs the action, if any.
+        """
         if by is not None:
             return sqlite3.SQLITE_OK
         match action:
@@ -203,7 +222,7 @@ def _read(cursor: sqlite3.Cursor) -> Answer:
 
 
 def _require_row(row: Sequence[object]) -> None:
-    """ServerError for a row that the log of nodes has no place for."""
+    """Raise ServerError if a row cannot be stored in the replicated log."""
     key, value = row
     if not (isinstance(key, str) and isinstance(value, str) and key):
         raise ServerError(1048, b"23000", "key and value are texts, and a key is not empty")

@@ -1,9 +1,9 @@
-"""One node of a cluster as a program, with an endpoint for MySQL clients.
+"""Runs one node of a cluster, with an endpoint for MySQL clients.
 
     python -m fuzzfarm.targets.sqlite_cluster.server NAME NAME=ADDRESS… --folder FOLDER
 
-The first NAME is the node that this process runs; all nodes are named with their addresses, which
-are of this machine: anywhere in 127.0.0.0/8.
+The first NAME is the node that this process runs. The remaining arguments list all nodes with their
+addresses, which must be in 127.0.0.0/8.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ MYSQL_PORT: Final = 3306
 
 
 async def serve(machine: Machine, peers: Mapping[str, str], port: int, *, founds: bool) -> None:
-    """Run a node until SIGTERM or SIGINT. `port` is that of MySQL clients."""
+    """Run a node until SIGTERM or SIGINT. `port` is the port for MySQL clients."""
     member = Member(machine, peers, founds=founds)
     queries = Queries(member, machine.folder / "data.db", port)
     program = asyncio.create_task(member.run())
@@ -51,7 +51,10 @@ async def serve(machine: Machine, peers: Mapping[str, str], port: int, *, founds
 
 
 def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
-    """Name → address, of words `NAME=ADDRESS`. FarmError when they are no cluster with `name`."""
+    """Parse `NAME=ADDRESS` arguments into a dict.
+
+    Raise FarmError unless they describe a valid cluster that includes `name`.
+    """
     peers = {}
     for word in words:
         peer, _, address = word.partition("=")
@@ -72,7 +75,7 @@ def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
 
 
 def require_free(address: str, port: int) -> None:
-    """FarmError when something else listens where a node has to."""
+    """Raise FarmError if one of the node's ports cannot be bound."""
     gossip = Settings().port
     places = [(socket.SOCK_STREAM, number) for number in (port, node.PORT, gossip + 1)]
     for kind, number in (*places, (socket.SOCK_DGRAM, gossip)):
@@ -89,7 +92,7 @@ def require_free(address: str, port: int) -> None:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Exit code: 0 when it was told to end, 2 for wrong use."""
+    """Run the node. Return the exit code: 0 after a signal to stop, and 2 for a usage error."""
     parser = argparse.ArgumentParser("fuzzfarm.targets.sqlite_cluster.server", description=__doc__)
     parser.add_argument("name", help="the node that this process runs")
     parser.add_argument("nodes", nargs="+", metavar="NAME=ADDRESS", help="all nodes")

@@ -1,4 +1,4 @@
-"""Adapters: nodes that run in a world, and as processes."""
+"""Adapters that run a node either in a simulated world or as a process."""
 
 from __future__ import annotations
 
@@ -12,13 +12,17 @@ from fuzzfarm.targets.sqlite_cluster.reference.node import Node
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """Software of a cluster: `make(host, peers, founds=…)` gives the program of a host."""
+    """A cluster implementation.
+
+    `make(host, peers, founds=…)` creates the node for a simulated host.
+    """
 
     make: Callable[..., Any]
     program: tuple[str, ...]
-    """Words of the command that runs one node; `server.py` says which others follow."""
+    """The command that runs one node as a process; `server.py` describes the arguments that
+    follow."""
 
 
 def reference() -> Implementation:
-    """The farm's own node."""
+    """Return the adapter for the reference node."""
     return Implementation(Node, (sys.executable, "-P", "-m", f"{__package__}.server"))

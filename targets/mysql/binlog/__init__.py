@@ -1,1 +1,1 @@
-"""Events of the binary log: the farm's own encoder, and what a reader must make of them."""
+"""Generates binary log events, together with the values that a reader must decode from them."""

@@ -1,4 +1,4 @@
-"""Decisions that the inputs of the checks of events, commands and sessions are made of."""
+"""Reads generator decisions from the inputs of `events`, `gtids`, `commands` and `session`."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ SIZES: Final = (
     *(0, 1, 2, 3, 5, 7, 8, 20, 63, 64, 100, 126, 127, 128, 200, 249, 250, 251, 252, 254),
     *(255, 256, 257, 300, 325, 511, 512, 1000, 1023, 4096, 65534, 65535, 65536, 66000),
 )
-"""Lengths at which an encoding may change, and some between."""
+"""Lengths at which an encoding may change, and some lengths in between."""
 
 
 class Choices(FromBytes):
-    """Decisions of an event, a row or a talk, with numbers, lengths and texts at their edges."""
+    """A source of generator decisions that favors boundary numbers and lengths."""
 
     __slots__ = ()
 
     @property
     def used_up(self) -> bool:
-        """Whether all bytes were read: every further decision is the simplest."""
+        """Whether the input is exhausted, after which every decision takes its simplest value."""
         return not self.left
 
     def number(self, bits: int, *, signed: bool = False) -> int:
-        """A number of that many bits: near an edge, or any."""
+        """Draw an integer of `bits` bits, usually a boundary value."""
         low, high = (-(1 << bits - 1), (1 << bits - 1) - 1) if signed else (0, (1 << bits) - 1)
         edge = self.choice((0, 1, 2, high, high - 1, high >> 1, low, low + 1, 1 << bits // 2, None))
         if edge is None:
@@ -33,11 +33,13 @@ class Choices(FromBytes):
         return max(low, min(high, edge))
 
     def size(self, most: int) -> int:
-        """A length at an edge, up to `most`."""
+        """Draw a boundary length of at most `most`."""
         return min(most, self.choice(SIZES))
 
     def text(self, most: int, letters: str = "abcdefgh") -> str:
-        """A text of at most `most` characters, whose content tells if it was cut or moved."""
+        """Draw a text of at most `most` characters, in a pattern that reveals truncation and
+        shifts.
+        """
         size = self.size(most)
         start = self.integer(0, 255)
         return "".join(letters[(start + at + at // 7) % len(letters)] for at in range(size))

@@ -1,4 +1,4 @@
-"""Columns of a table map and their values in rows: drawn, encoded, and as they must be read.
+"""Generates the columns of a table map, their encoded values and the expected decoded values.
 
 Source: MySQL 8.0 source documentation, `Table_map_event` and `Rows_event`, `log_event.cc`,
 `my_time.cc`, `decimal.c`.
@@ -18,7 +18,7 @@ from fuzzfarm.targets.mysql.binlog.json_values import draw_json, encode_json
 
 BINARY: Final = 63
 CHARSETS: Final = {45: "utf-8", 8: "cp1252", 28: "gbk", BINARY: ""}
-"""Collation → codec of the texts; empty: bytes stay bytes."""
+"""The Python codec for each collation ID. An empty name means that values stay bytes."""
 CHARSET_NAMES: Final = {45: "utf8mb4", 8: "latin1", 28: "gbk", BINARY: None}
 COLLATION_NAMES: Final = {45: "utf8mb4_general_ci", 8: "latin1_swedish_ci"} | {
     28: "gbk_chinese_ci",
@@ -29,24 +29,25 @@ MEMBERS: Final = tuple(f"m{number}" for number in range(64))
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Column:
-    """One column: what the table map says of it, and how to make values of it."""
+    """A column's entry in the table map, and a generator for its values."""
 
     kind: str
     code: int
     metadata: bytes
     value: Callable[[Choices], tuple[object, bytes]]
-    """Draws a value: what a reader must give, and its bytes in a row."""
+    """A function that draws a value and returns it as a reader must decode it, and in encoded
+    form."""
     sql: str
-    """Its type in words, as the information schema says it."""
+    """The SQL type as the information schema spells it."""
     unsigned: bool = False
     numeric: bool = False
     collation: int | None = None
     members: tuple[str, ...] = ()
-    """Of an ENUM or SET."""
+    """The members of an ENUM or SET column."""
 
 
 def draw_column(choices: Choices) -> Column:
-    """A column of any type."""
+    """Draw a column of any type."""
     return choices.choice(MAKERS)(choices)
 
 
@@ -94,7 +95,11 @@ def _decimal(choices: Choices) -> Column:
 
 
 def decimal_bytes(digits: str, scale: int, *, negative: bool) -> bytes:
-    """Digits in groups of nine, four bytes each, the first bit flipped; negative: all inverted."""
+    """Encode a DECIMAL in MySQL's binary format.
+
+    Each group of nine digits takes four bytes. The first bit is flipped, and all bits are inverted
+    for a negative number.
+    """
     sizes = (0, 1, 1, 2, 2, 3, 3, 4, 4, 4)
     whole, part = digits[: len(digits) - scale], digits[len(digits) - scale :]
     first = len(whole) % 9
@@ -110,7 +115,7 @@ def decimal_bytes(digits: str, scale: int, *, negative: bool) -> bytes:
 
 
 def _string(choices: Choices) -> Column:
-    """VARCHAR, CHAR, and TEXT or BLOB of each size of length."""
+    """Draw a VARCHAR, CHAR, TEXT or BLOB column, covering every size of length prefix."""
     collation = choices.choice(tuple(CHARSETS))
     kind = choices.choice(("varchar", "char", "text"))
     if kind == "varchar":
@@ -130,7 +135,8 @@ def _string(choices: Choices) -> Column:
     def value(choices: Choices) -> tuple[object, bytes]:
         text = choices.text(most // widest, letters)
         if kind == "char" and not codec:
-            # A fixed length: what is short was cut by the server where it ended in zeros.
+            # The server strips trailing zeros from BINARY values, so use the full length and no
+            # zeros.
             text = text.replace("\0", "b").ljust(most, "c")
         data = text.encode(codec or "ascii")
         read: object = text if codec else data
@@ -220,7 +226,7 @@ def _old_datetime(_choices: Choices) -> Column:
 
 
 def _micros(choices: Choices, digits: int) -> int:
-    """Microseconds of that many digits."""
+    """Draw a number of microseconds with a precision of `digits` fractional digits."""
     number = choices.choice((0, 1, 10**digits - 1, 5 * 10**digits // 10)) if digits else 0
     return number * int(10 ** (6 - digits))
 
@@ -276,7 +282,7 @@ def _time(choices: Choices) -> Column:
 def _time_bytes(packed: int, digits: int) -> bytes:
     if digits > 4:
         return (packed + 0x800000000000).to_bytes(6, "big")
-    # C's remainder has the sign of the number: the fraction is negative where the time is.
+    # In C, a remainder has the sign of the dividend, so a negative time has a negative fraction.
     fraction = abs(packed) % (1 << 24) * (-1 if packed < 0 else 1)
     size = (digits + 1) // 2
     scale = 100 ** (3 - size)

@@ -1,7 +1,7 @@
-"""Events of the binary log without table rows: drawn, encoded, and what a reader must find.
+"""Generates binary log events other than row events, with the fields that a reader must decode.
 
 Source: MySQL 8.0 source documentation, "Binlog Event"; MariaDB Knowledge Base, "Replication
-Protocol". Names of fields are those of python-mysql-replication, as there is no standard.
+Protocol". Field names follow python-mysql-replication, because there is no standard.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ FORMAT_DESCRIPTION: Final = 15
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Event:
-    """One event: its kind, body, and the fields that a reader must find in it."""
+    """An event's type and body, and the fields that a reader must decode from it."""
 
     name: str
     code: int
@@ -31,12 +31,14 @@ class Event:
     fields: Mapping[str, object]
     mariadb: bool = False
     post_header: int = 0
-    """Bytes at the start of the body that a later server may have more of; 0: never."""
+    """The length of the post-header, which a newer server may extend; 0 if it is never extended."""
 
 
 def packed(event: Event, *, checksum: bool, extra: int = 0, position: int = 4) -> bytes:
-    """The event as a server sends it, behind the packet's OK byte; `extra` bytes more in the
-    post-header, as its format description says."""
+    """Return the event as a server sends it after the packet's OK byte.
+
+    The post-header is extended by `extra` bytes, as the format description would announce.
+    """
     if extra and event.post_header:
         head, rest = event.body[: event.post_header], event.body[event.post_header :]
         event = dataclasses.replace(event, body=head + b"\xee" * extra + rest)
@@ -49,20 +51,23 @@ def packed(event: Event, *, checksum: bool, extra: int = 0, position: int = 4) -
 
 
 def post_header_lengths(extra: int) -> tuple[int, ...]:
-    """What a format description says of such events: all that readers may be told of."""
+    """Return the post-header length of each event type, as a format description announces it.
+
+    Known types are extended by `extra` bytes; all others have length 0.
+    """
     known = {2: 13, 19: 8, 23: 8, 24: 8, 25: 8, 30: 10, 31: 10, 32: 10}
     return tuple(known.get(code, -extra) + extra for code in range(1, 42))
 
 
 def draw_event(choices: Choices) -> Event:
-    """An event of any kind that needs no table."""
+    """Draw an event of any type that needs no table map."""
     return choices.choice(MAKERS)(choices)
 
 
 def _rows_query(choices: Choices) -> Event:
     query = choices.text(70000, "SELECT é1" if choices.chance(0.1) else "SELECT 1")
     data = query.encode()
-    # The length byte is what fits; readers must go by the event's size.
+    # The length byte is capped at 255, so readers must use the size of the event instead.
     body = bytes([min(len(data), 255)]) + data
     return Event("rows query", 29, body, {"query": query})
 
@@ -85,7 +90,7 @@ def _query(choices: Choices) -> Event:
 
 
 def _status(choices: Choices) -> tuple[bytes, dict[str, object]]:
-    """Variables of a query, each at most once."""
+    """Draw the status variables of a query event, each at most once."""
     data = b""
     fields: dict[str, object] = {}
     for key, form, names in _STATUS:
@@ -183,7 +188,7 @@ def _user_var(choices: Choices) -> Event:
 
 
 def _variable(choices: Choices) -> tuple[int, object, bytes, int]:
-    """Type, value, bytes and flags of a user variable."""
+    """Draw a user variable and return its type, value, encoded bytes and flags."""
     match choices.integer(0, 3):
         case 0:
             text = choices.text(66000, "vé") + "v"

@@ -1,4 +1,4 @@
-"""Makes and changes inputs of the check `events`: sequences of decisions, one byte or more each."""
+"""Generates and mutates inputs that are sequences of decisions, each one or more bytes long."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ PIECE: Final = 4
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes, determined by the arguments
+    alone."""
     draw = drawing.from_random(rng)
     if len(data) < 4 or draw.chance(0.4):
         return build(draw)[:max_size]
@@ -27,7 +28,7 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
             case 1:
                 changed[at:at] = draw.binary(1, 4)
             case 2:
-                # The first decisions say what kind of event it is.
+                # The first decisions select the type of event.
                 at = draw.integer(0, min(8, len(changed)))
                 changed[at : at + 1] = draw.binary(1, 1)
             case 3:
@@ -38,13 +39,13 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 
 def build(draw: Draw) -> bytes:
-    """A new input."""
+    """Generate a new input."""
     size = draw.choice(LENGTHS)
     return draw.binary(size, size)
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Pieces of a few decisions, which join to `data`."""
+    """Split `data` into tokens of a few decisions each."""
     return [data[at : at + PIECE] for at in range(0, len(data), PIECE)]
 
 

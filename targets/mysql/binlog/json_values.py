@@ -1,8 +1,8 @@
-"""JSON as MySQL stores it: values and their bytes.
+"""Generates JSON values and encodes them in MySQL's binary JSON format.
 
-Source: MySQL 8.0 source documentation, `json_binary.h`: header, offsets relative to the value's
-start, numbers of up to 16 bits (32 in large containers) and literals inline, lengths of strings in
-groups of seven bits.
+Source: MySQL 8.0 source documentation, `json_binary.h`. Offsets are relative to the start of the
+value. Literals and integers of up to 16 bits (32 in large containers) are stored inline. String
+lengths are written in groups of seven bits.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Json = object
 
 
 def draw_json(choices: Choices, depth: int = 0) -> Json:
-    """A JSON value."""
+    """Draw a JSON value."""
     kind = choices.integer(0, 9 if depth < 4 else 6)
     if kind <= 3:
         return (None, True, False, 0)[kind]
@@ -47,7 +47,7 @@ def draw_json(choices: Choices, depth: int = 0) -> Json:
 
 
 def encode_json(value: Json) -> bytes:
-    """The type byte and the value."""
+    """Return the type byte followed by the encoded value."""
     kind, data = _encode(value)
     return bytes([kind]) + data
 
@@ -84,7 +84,10 @@ def _integer(value: int) -> tuple[int, bytes]:
 
 
 def _container(value: Json, *, large: bool) -> bytes | None:
-    """An object or array; None: it does not fit into the small form."""
+    """Encode an object or array.
+
+    Return None if it does not fit the small format and `large` is false.
+    """
     width = 4 if large else 2
     names = sorted((k.encode() for k in value), key=_order) if isinstance(value, dict) else []
     items = [value[k.decode()] for k in names] if isinstance(value, dict) else list(_items(value))
@@ -116,12 +119,12 @@ def _items(value: Json) -> list[Json]:
 
 
 def _order(name: bytes) -> tuple[int, bytes]:
-    """Keys are stored by length, then by bytes."""
+    """Return the sort key of an object key: MySQL orders keys by length, then by bytes."""
     return len(name), name
 
 
 def seven_bits(number: int) -> bytes:
-    """A length in groups of seven bits, the lowest first."""
+    """Encode a length in groups of seven bits, least significant group first."""
     data = bytearray()
     while number >= 0x80:
         data.append(number & 0x7F | 0x80)

@@ -1,7 +1,7 @@
-"""Adapter of python-mysql-replication: one event through its packet classes, no server.
+"""An adapter that passes single events to python-mysql-replication's parser, without a server.
 
-It documents two errors, both for events that it does not understand; what a damaged event raises is
-not documented, so there any ordinary exception is accepted (a declared exception of the check).
+The library documents two errors, both for events that it does not understand. It does not document
+what a corrupted event raises, so any ordinary exception is accepted for those (a known deviation).
 """
 
 from __future__ import annotations
@@ -26,30 +26,30 @@ DAMAGED: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Setting:
-    """How events are written and read."""
+    """The options with which events are written and read."""
 
     checksum: bool
     verified: bool
-    """The reader was asked to look at checksums."""
+    """Whether the reader is asked to verify checksums."""
     mariadb: bool = False
     extra: int = 0
-    """Bytes more in post-headers than this server's version has, as it announced."""
+    """The number of bytes by which the server has announced longer post-headers than usual."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reader:
-    """A reader of events."""
+    """A binary log parser under test."""
 
     name: str
     read: Callable[..., Any]
-    """`read(data, table, tables, setting)`: the event, or None when it is left out."""
+    """`read(data, table, tables, setting)` returns the parsed event, or None if it is skipped."""
     errors: tuple[type[BaseException], ...]
-    """What it raises for events that it does not understand, and for damaged ones."""
+    """The exceptions that the parser may raise for unknown or corrupted events."""
     gtids: Gtids | None = None
 
 
 class _Control:
-    """As much of a connection to a server as the library asks while it reads events."""
+    """A stand-in for the control connection that the library queries while it parses events."""
 
     def __init__(self, table: Table | None, *, mariadb: bool) -> None:
         self.charset = "utf8mb4"
@@ -60,7 +60,9 @@ class _Control:
         return self._dbms
 
     def _get_table_information(self, _schema: str, _table: str) -> Sequence[Mapping[str, object]]:
-        """The information schema, which releases before 1.0 read names and types from."""
+        """Return the information schema rows from which releases before 1.0 take column names and
+        types.
+        """
         if self._table is None:
             return []
         return [
@@ -82,18 +84,18 @@ class _Control:
 
 
 def _length(sql: str) -> int | None:
-    """The length in the words for a type."""
+    """Return the length in an SQL type such as `varchar(10)`, or None if it has none."""
     digits = sql.partition("(")[2].rstrip(")")
     return int(digits) if digits.isdigit() else None
 
 
 def mysql_replication() -> Reader:
-    """python-mysql-replication."""
+    """Return the adapter for python-mysql-replication."""
     from pymysqlreplication import event as events
     from pymysqlreplication import gtid, row_event
     from pymysqlreplication.packet import BinLogPacketWrapper
 
-    # It tells the root logger of each event that it does not like.
+    # The library writes to the root logger for each event that it rejects.
     logging.disable(logging.CRITICAL)
     try:
         from pymysql.protocol import MysqlPacket
@@ -135,7 +137,7 @@ def mysql_replication() -> Reader:
         )
         event = wrapper.event
         if event is not None and data[4] == TABLE_MAP:
-            # The stream of the library does this, which needs a server.
+            # The library's stream reader normally does this, but it needs a server.
             tables[event.table_id] = event.get_table()
         return event
 
@@ -147,7 +149,7 @@ def mysql_replication() -> Reader:
 
 
 def _own_errors() -> tuple[type[BaseException], ...]:
-    """The errors of the library; early releases have none."""
+    """Return the library's own exception classes. Early releases have none."""
     try:
         from pymysqlreplication import exceptions
     except ImportError:

@@ -1,4 +1,4 @@
-"""A table map and row events that use it: drawn, encoded, and the rows that a reader must find."""
+"""Generates a table map and a row event for it, with the rows that a reader must decode."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ROWS: Final = {
     "update": (31, 24),
     "delete": (32, 25),
 }
-"""Codes of version 2 and 1."""
+"""The type codes of each kind of row event, in format versions 2 and 1."""
 TABLE_ID: Final = 108
 WIDTHS: Final = (*(1, 1, 1, 2, 2, 2, 3, 3, 4, 4, 5, 8) * 2, *(8, 9, 16, 17, 65, 250, 251, 256))
 Row = dict[str, object]
@@ -25,7 +25,7 @@ Row = dict[str, object]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Table:
-    """A table, its map, and an event of rows."""
+    """A table with its table map event and one row event."""
 
     schema: str
     name: str
@@ -37,7 +37,7 @@ class Table:
 
 
 def draw_table(choices: Choices) -> Table:
-    """A table with rows of one of the kinds."""
+    """Draw a table with a write, update or delete event."""
     schema, name = choices.text(63) + "s", choices.text(63) + "t"
     width = choices.choice(WIDTHS)
     few = [draw_column(choices) for _ in range(min(width, 17))]
@@ -78,7 +78,7 @@ def _map(
 def _optional(
     choices: Choices, columns: Sequence[Column], names: Sequence[str], key: Sequence[int]
 ) -> list[tuple[int, bytes]]:
-    """Metadata of binlog_row_metadata=FULL: type and value."""
+    """Return the type and value of each metadata field that binlog_row_metadata=FULL adds."""
     numeric = [column for column in columns if column.numeric]
     texts = [column.collation for column in columns if column.collation and not column.members]
     closed = [column for column in columns if column.members]
@@ -107,7 +107,7 @@ def _optional(
 def _collations(
     choices: Choices, collations: Sequence[int], kinds: tuple[int, int]
 ) -> tuple[int, bytes]:
-    """A default and what differs from it, or one for each column."""
+    """Encode collations either as a default with exceptions or as one entry for each column."""
     if choices.chance(0.4):
         return kinds[1], b"".join(length(collation) for collation in collations)
     default = max(set(collations), key=collations.count)
@@ -127,7 +127,7 @@ def _rows(choices: Choices, kind: str, columns: Sequence[Column], names: Sequenc
         body += choices.choice((b"\2\0", b"\2\0", _partition(kind), b"\7\0\2abcd"))
     images = 2 if kind == "update" else 1
     present = [[not choices.chance(0.1) for _ in columns[:64]] for _ in range(images)]
-    # A row of no column at all would be of no byte.
+    # At least one column must be present, or a row would have no bytes at all.
     shown = [
         [*(flags if any(flags) else [True, *flags[1:]]), *[True] * (len(columns) - len(flags))]
         for flags in present
@@ -146,7 +146,7 @@ def _rows(choices: Choices, kind: str, columns: Sequence[Column], names: Sequenc
 
 
 def _partition(kind: str) -> bytes:
-    """Extra data of type 1: the partition, and where a row of an update was before."""
+    """Return extra row data of type 1: the partition and, for an update, the source partition."""
     return b"\7\0\1\5\0\4\0" if kind == "update" else b"\5\0\1\5\0"
 
 
@@ -168,7 +168,7 @@ def _image(
 
 
 def length(number: int) -> bytes:
-    """A length-encoded number."""
+    """Return `number` as a length-encoded integer."""
     if number < 251:
         return bytes([number])
     if number < 1 << 16:
@@ -177,7 +177,7 @@ def length(number: int) -> bytes:
 
 
 def bits(flags: Sequence[bool], *, high_first: bool = False) -> bytes:
-    """A bitmap; the lowest bit of a byte first, or the highest."""
+    """Pack flags into a bitmap, starting at each byte's lowest bit unless `high_first` is set."""
     data = bytearray((len(flags) + 7) // 8)
     for at, flag in enumerate(flags):
         if flag:

@@ -1,1 +1,1 @@
-"""Parameters of statements: inputs of the check `escape`, and how SQL literals are read back."""
+"""The inputs of the check `escape`, and a parser for the SQL literals that clients send."""

@@ -1,23 +1,23 @@
-"""Inputs of the check `escape`: parameters, as bytes that any mutation keeps readable.
+"""The input format of the check `escape`, which decodes any bytes into query parameters.
 
-An input is two bytes of options and then items, each a letter and what it needs; what is cut off
-counts as zero, and an unknown letter is skipped.
+An input has two option bytes, followed by items. Each item is a type character and its data.
+Missing bytes count as zero, and unknown type characters are skipped.
 
-    option 1    charset (low 4 bits), 0x10 NO_BACKSLASH_ESCAPES, 0x20 parameters by name,
-                0x40 short statements
-    option 2    call (low 2 bits): execute, executemany of rows, executemany of others, callproc;
-                the rest is the number of the statement's wording
+    option 1    character set (low 4 bits), 0x10 NO_BACKSLASH_ESCAPES, 0x20 named parameters,
+                0x40 low limit on statement length
+    option 2    call (low 2 bits): execute, executemany with INSERT, executemany with other
+                statements, callproc; the other bits select the query template
     s S n…      str, subclass of str: a length byte and UTF-8 (other bytes become surrogates)
     y Y B n…    bytes, bytearray, subclass of bytes: a length byte and the bytes
-    O n…        an object that is none of MySQL's types, whose text is that
-    i I n…      int, subclass of int: a length byte and a signed number, most significant byte first
+    O n…        an object of a type that MySQL lacks, whose `str()` is the given text
+    i I n…      int, subclass of int: a length byte and a signed big-endian number
     f F 8       float, subclass of float
-    d n…        Decimal of the text
+    d n…        Decimal, given as text
     n t u       None, True, False
     D 3         date         T 7   datetime        Z 7   struct_time
     M 6         time         E 7   timedelta
-    [ ( < > {   list, tuple, set, frozenset, dict of what follows, up to `]`
-    /           the next row
+    [ ( < > {   list, tuple, set, frozenset, dict of the following items, up to `]`
+    /           the start of the next row
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ MAX_ROWS: Final = 8
 
 
 class Call(enum.Enum):
-    """How the parameters are given."""
+    """The client method through which the parameters are passed."""
 
     EXECUTE = 0
     ROWS = 1
@@ -55,7 +55,7 @@ class Call(enum.Enum):
 
 
 class Text(str):
-    """A str of a class of the user, which shows itself in another way."""
+    """A subclass of str whose `str()` and `repr()` return an SQL injection."""
 
     __slots__ = ()
 
@@ -67,7 +67,7 @@ class Text(str):
 
 
 class Whole(int):
-    """An int of a class of the user, which shows itself in another way."""
+    """A subclass of int whose `str()` and `repr()` return an SQL injection."""
 
     def __str__(self) -> str:
         return "1 OR 1=1"
@@ -77,7 +77,7 @@ class Whole(int):
 
 
 class Real(float):
-    """A float of a class of the user, which shows itself in another way."""
+    """A subclass of float whose `str()` and `repr()` return an SQL injection."""
 
     def __str__(self) -> str:
         return "1.0 OR 1=1"
@@ -87,11 +87,11 @@ class Real(float):
 
 
 class Octets(bytes):
-    """Bytes of a class of the user."""
+    """A subclass of bytes."""
 
 
 class Thing:
-    """An object that no database knows."""
+    """An object of a type that has no SQL equivalent."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -108,7 +108,7 @@ class Thing:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """What an input says."""
+    """A decoded input: the connection settings, the call and the rows of parameters."""
 
     charset: str
     backslash_escapes: bool
@@ -120,7 +120,7 @@ class Case:
 
 
 def read(data: bytes) -> Case:
-    """The case of an input; every input has one, of at least one value."""
+    """Decode any input into a case with at least one value."""
     first, second = (data + b"\0\0")[:2]
     reader = _Reader(data, 2)
     rows: list[tuple[object, ...]] = []
@@ -140,7 +140,7 @@ def read(data: bytes) -> Case:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """The options and each item, which join to `data`."""
+    """Split `data` into the option bytes and one token for each item."""
     pieces = [data[:2]]
     at = 2
     while at < len(data):
@@ -159,7 +159,7 @@ def _end(data: bytes, at: int) -> int:
 
 
 class _Reader:
-    """Reads items one after another."""
+    """A parser for the items of an input."""
 
     def __init__(self, data: bytes, at: int) -> None:
         self.data = data
@@ -167,7 +167,10 @@ class _Reader:
         self.left = MAX_VALUES * MAX_ROWS
 
     def values(self, closing: bytes, depth: int = 0) -> list[object]:
-        """Values up to one of `closing`, or to the end; what is too deep counts no more."""
+        """Read values up to a character in `closing` or the end of the input.
+
+        Containers that are nested too deeply are not opened.
+        """
         found: list[object] = []
         while self.at < len(self.data) and self.left > 0:
             start = self.at
@@ -219,7 +222,10 @@ def _sized(letter: bytes, body: bytes) -> object:
 
 
 def _decimal(body: bytes) -> decimal.Decimal:
-    """Decimal of the text; zero where it is none, or one too long to write out."""
+    """Parse a Decimal.
+
+    Return zero if the text is invalid or the number is too long to write out.
+    """
     try:
         number = decimal.Decimal(body.decode("ascii", "replace").strip())
     except (decimal.InvalidOperation, ValueError):
@@ -258,8 +264,11 @@ def _fixed(letter: bytes, body: bytes) -> object:
 
 
 def _moment(body: bytes) -> datetime.datetime:
-    """Year from 1000 on, MySQL's first (two bytes), day of the year, hour, minute, second; the
-    last byte sets microseconds."""
+    """Decode a datetime from seven bytes.
+
+    They hold the year (two bytes, counted from MySQL's minimum of 1000), day of the year, hour,
+    minute, second and microseconds.
+    """
     year = 1000 + int.from_bytes(body[:2], "big") % 9000
     day = datetime.datetime(year, 1, 1) + datetime.timedelta(days=body[2])
     return day.replace(

@@ -1,4 +1,4 @@
-"""Compares SQL text with the value that it must stand for."""
+"""Compares SQL text with the Python value that it must represent."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ CODECS: Final = {
     "euckr": ("euc_kr",),
     "ujis": ("euc_jp",),
 }
-"""Charset → codecs by which a str may become bytes, where the names differ."""
+"""The Python codecs that a client may use for a character set, where the names differ."""
 _CLOCK: Final = re.compile(rb"(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,6}))?")
 _DATE: Final = re.compile(rb"(\d{4})-(\d\d)-(\d\d)")
 Micros = int
 
 
 class Wrong(Exception):
-    """The text does not stand for the value: `place` says for which, `what` how."""
+    """The SQL text does not represent a value. `place` names the value, and `what` the problem."""
 
     def __init__(self, place: str, what: str, detail: str = "") -> None:
         super().__init__(f"{place} {what}")
@@ -38,7 +38,7 @@ class Wrong(Exception):
 
 
 def kind_of(value: object) -> str:
-    """A word for the type of a parameter, the same for all values of it."""
+    """Return a name for the type of a parameter that does not depend on its exact value."""
     if isinstance(value, time.struct_time):
         return "struct_time"
     if isinstance(value, (float, decimal.Decimal)) and not is_finite(value):
@@ -53,23 +53,26 @@ def kind_of(value: object) -> str:
 
 
 def is_finite(value: int | float | decimal.Decimal) -> bool:
-    """Whether it is a number that MySQL has; also for what `math` cannot look at."""
+    """Return whether a number is finite, including numbers that `math.isfinite` cannot handle."""
     if isinstance(value, int):
-        return True  # also one that is too large for a float
+        return True  # even if it is too large for a float
     return value.is_finite() if isinstance(value, decimal.Decimal) else math.isfinite(value)
 
 
 def codecs_of(charset: str) -> tuple[str, ...]:
-    """Codecs by which a str may become bytes."""
+    """Return the Python codecs that a client may use for a character set."""
     return CODECS.get(charset, (charset,))
 
 
 def encoded(text: str, charset: str) -> set[bytes]:
-    """The bytes that a str may be in a charset; none: it cannot be written in it."""
+    """Return the acceptable encodings of a text in a character set.
+
+    The set is empty if the text cannot be encoded.
+    """
     found = set()
     for codec in codecs_of(charset):
         try:
-            # Clients let surrogates stand for bytes that are no text.
+            # Clients use surrogates to represent undecodable bytes.
             found.add(text.encode(codec, "surrogateescape"))
         except UnicodeEncodeError:
             continue
@@ -77,7 +80,10 @@ def encoded(text: str, charset: str) -> set[bytes]:
 
 
 def read_value(value: object, lexer: Lexer, data: bytes, at: int, inside: str = "") -> int:
-    """Where the SQL for `value` ends; Wrong when that is not what is there."""
+    """Match the SQL for `value` at offset `at` and return its end.
+
+    Raise Wrong if it does not match.
+    """
     place = f"{kind_of(value)}{inside}"
     at = skip_blanks(data, at)
     if isinstance(value, (set, frozenset)):
@@ -100,7 +106,7 @@ def _literal(lexer: Lexer, data: bytes, at: int, place: str) -> Literal:
 def _read_list(
     value: list[object] | tuple[object, ...], lexer: Lexer, data: bytes, at: int, place: str
 ) -> int:
-    """`(a, b)`, as documented for IN."""
+    """Match `(a, b)`, the documented form of a list for IN, and return its end."""
     at = _expect(b"(", data, at, place)
     for number, item in enumerate(value):
         if number:
@@ -111,7 +117,8 @@ def _read_list(
 
 
 def _read_set(value: Iterable[object], lexer: Lexer, data: bytes, at: int, place: str) -> int:
-    """`a,b` or `(a,b)` in any order, as different releases document it."""
+    """Match a set in any order, as `a,b` or `(a,b)` depending on the release, and return its
+    end."""
     left = list(value)
     closing = data[at : at + 1] == b"("
     at += closing
@@ -148,11 +155,11 @@ def _expect(sign: bytes, data: bytes, at: int, place: str) -> int:
 
 
 def _is(value: object, literal: Literal, lexer: Lexer) -> bool:
-    """Whether a literal has this value, in the type that MySQL would make of it."""
+    """Return whether MySQL would read the literal as this value."""
     for kinds, compare in _COMPARE:
         if isinstance(value, kinds):
             return compare(value, literal, lexer)
-    # Of what has no type in MySQL, no value is promised: only that it stays one literal.
+    # A type that MySQL lacks has no specified value; it only has to remain a single literal.
     return isinstance(value, (Thing, dict))
 
 
@@ -172,7 +179,10 @@ def _is_bytes(value: bytes | bytearray, literal: Literal, _lexer: Lexer) -> bool
 
 
 def _is_number(value: int | float | decimal.Decimal, literal: Literal, _lexer: Lexer) -> bool:
-    """Equal as a number; a number of a user's class may also be the text that it shows as."""
+    """Return whether the literal equals the number.
+
+    A Decimal or a subclass may also be sent as its quoted text.
+    """
     if literal.kind == "null":
         return not is_finite(value)
     if literal.kind == "text":
@@ -217,13 +227,13 @@ def _is_struct_time(value: time.struct_time, literal: Literal, lexer: Lexer) -> 
 
 
 def day(text: bytes) -> tuple[int, int, int] | None:
-    """Year, month and day of a date as MySQL writes it; None: it is none."""
+    """Parse a MySQL date into year, month and day. Return None if it is not a date."""
     found = _DATE.fullmatch(text)
     return (int(found[1]), int(found[2]), int(found[3])) if found else None
 
 
 def clock(text: bytes) -> Micros | None:
-    """Microseconds of a time as MySQL writes it; None: it is none."""
+    """Parse a MySQL time into microseconds. Return None if it is not a time."""
     found = _CLOCK.fullmatch(text)
     if found is None:
         return None

@@ -1,4 +1,4 @@
-"""Makes and changes inputs of the check `escape`; their form is told in `cases.py`."""
+"""Generates and mutates inputs of the check `escape`, whose format `cases.py` describes."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ FRESH: Final = 0.25
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes, determined by the arguments
+    alone."""
     draw = drawing.from_random(rng)
     if len(data) < 3 or draw.chance(FRESH):
         return build(draw)[:max_size]
@@ -53,7 +54,7 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 
 def build(draw: Draw) -> bytes:
-    """A new input: options, and one to four rows of a few values."""
+    """Generate a new input with options and one to four rows of a few values."""
     charset = draw.choice((0, 0, 0, draw.integer(0, 11)))
     options = (
         charset | draw.choice((0, 0, 0x10)) | draw.choice((0, 0, 0x20)) | draw.choice((0, 0x40))
@@ -69,7 +70,7 @@ def build(draw: Draw) -> bytes:
 
 
 def value(draw: Draw, depth: int) -> bytes:
-    """One value; containers are rarer the deeper they are."""
+    """Generate one encoded value. Containers become rarer with depth."""
     if depth < 4 and draw.chance(0.25 if depth < 2 else 0.1):
         opening = draw.choice((b"[", b"(", b"<", b"{", b">"))
         inner = [value(draw, depth + 1) for _ in range(draw.choice((0, 1, 1, 2, 3)))]
@@ -93,7 +94,9 @@ def _sized(letter: int, body: bytes) -> bytes:
 
 
 def _text(draw: Draw) -> bytes:
-    """A few pieces that mean something somewhere, at most 255 bytes."""
+    """Generate at most 255 bytes of text from fragments that are special in SQL or in a character
+    set.
+    """
     parts: list[bytes] = []
     words = vocabulary.words()
     for _ in range(draw.choice((1, 1, 2, 3))):
@@ -107,7 +110,7 @@ def _text(draw: Draw) -> bytes:
 
 
 def _change(pieces: list[bytes], draw: Draw) -> None:
-    """Change one of the pieces, in place."""
+    """Mutate one of the tokens in place."""
     at = draw.integer(0, len(pieces) - 1)
     piece = pieces[at]
     if at == 0:

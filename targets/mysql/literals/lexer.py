@@ -1,9 +1,11 @@
-"""Reads MySQL literals as the server's lexer does: by connection charset and SQL mode.
+"""Parses MySQL literals like the server's lexer, honoring the character set and the SQL mode.
+
+The code is independent of all clients. The server scans a string character by character in the
+connection's character set, even after `_binary`. A 0x5C that is the second byte of a character is
+therefore not a backslash.
 
 Sources: MySQL 8.0 Reference Manual, 11.1 (literals), 11.2 (object names), 11.4 (user variables),
-12.10 (charsets). Shares no code with any client. The server looks for the end of a string
-character by character in the connection's charset, also behind `_binary`; so a byte 0x5C that is
-the second half of a character is no backslash.
+12.10 (character sets).
 """
 
 from __future__ import annotations
@@ -32,19 +34,19 @@ ESCAPES: Final = {
 
 
 class NotALiteral(ValueError):
-    """What is at the place is no literal, or one that does not end."""
+    """The text at this offset is not a literal, or the literal is unterminated."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Literal:
-    """One literal: `kind` is `null`, `number`, `text` or `hex`; where it ends; its value."""
+    """A literal's kind (`null`, `number`, `text` or `hex`), value and end offset."""
 
     kind: str
     value: bytes
-    """Bytes of a text or hex literal; a number as written; empty for NULL."""
+    """The decoded bytes of a text or hex literal, the digits of a number, or nothing for NULL."""
     end: int
     prefix: bytes = b""
-    """Introducer (`_binary`) or type (`TIME`) in front of it, in lower case."""
+    """The preceding introducer (`_binary`) or type (`TIME`), in lower case."""
 
 
 def _double(lead: str, trail: str) -> re.Pattern[bytes]:
@@ -73,18 +75,18 @@ WIDE: Final[dict[str, re.Pattern[bytes] | None]] = {
     "latin1": None,
     "ascii": None,
 }
-"""Charset → its characters of more than one byte."""
+"""The pattern that matches a multibyte character, for each character set."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Lexer:
-    """Reads statements of one connection."""
+    """A lexer for one connection's character set and SQL mode."""
 
     charset: str = "utf8mb4"
     backslash_escapes: bool = True
 
     def literal(self, data: bytes, at: int) -> Literal:
-        """The literal that starts at `at`; NotALiteral where there is none."""
+        """Return the literal that starts at offset `at`, or raise NotALiteral."""
         prefix = PREFIX.match(data, at)
         start = prefix.end() if prefix else at
         name = prefix[0].strip().lower() if prefix else b""
@@ -108,7 +110,9 @@ class Lexer:
         return Literal("number", b"1" if word == b"TRUE" else b"0", found.end())
 
     def name(self, data: bytes, at: int) -> tuple[bytes, int]:
-        """A name of an object, quoted or not, and where it ends; NotALiteral."""
+        """Return the quoted or unquoted identifier at offset `at` and its end, or raise
+        NotALiteral.
+        """
         if data[at : at + 1] == b"`":
             return self._until(data, at, escapes=False)
         end = self._unquoted(data, at)
@@ -117,7 +121,7 @@ class Lexer:
         return data[at:end], end
 
     def variable(self, data: bytes, at: int) -> int:
-        """Where the user variable that starts at `at` ends; NotALiteral."""
+        """Return the end of the user variable at offset `at`, or raise NotALiteral."""
         if data[at : at + 2] in (b"@`", b"@'", b'@"'):
             return self._until(data, at + 1, escapes=data[at + 1 : at + 2] != b"`")[1]
         found = VARIABLE.match(data, at)
@@ -126,8 +130,11 @@ class Lexer:
         return found.end()
 
     def _unquoted(self, data: bytes, at: int) -> int:
-        """Where a name without quotes ends: a character of more than one byte is a letter of it,
-        whatever its second byte is (11.2, which is not so for user variables)."""
+        """Return the end of an unquoted identifier.
+
+        A multibyte character belongs to it whatever its second byte is (manual section 11.2); that
+        does not hold for user variables.
+        """
         wide = WIDE[self.charset]
         while at < len(data):
             found = wide.match(data, at) if wide is not None and data[at] >= 0x80 else None
@@ -141,7 +148,7 @@ class Lexer:
         return self._until(data, at, escapes=self.backslash_escapes)
 
     def _until(self, data: bytes, at: int, *, escapes: bool) -> tuple[bytes, int]:
-        """The text between quotes that start at `at`, and where it ends."""
+        """Return the unescaped content of the quoted text at offset `at`, and its end."""
         quote = data[at]
         wide = WIDE[self.charset]
         value = bytearray()
@@ -153,7 +160,7 @@ class Lexer:
                 value += found[0]
                 at = found.end()
             elif byte == 0x5C and escapes and at + 1 < size:
-                # One byte is escaped, even where it is the first half of a wide character.
+                # A backslash escapes one byte, even if that byte starts a multibyte character.
                 value += ESCAPES.get(data[at + 1], data[at + 1 : at + 2])
                 at += 2
             elif byte == quote:
@@ -178,7 +185,7 @@ def _of_bits(digits: bytes) -> bytes:
 
 
 def skip_blanks(data: bytes, at: int) -> int:
-    """The next place that is no blank."""
+    """Return the first offset from `at` on that is not whitespace."""
     while at < len(data) and data[at] in b" \t\r\n":
         at += 1
     return at

@@ -1,8 +1,8 @@
-"""The farm's own writer of literals for parameters.
+"""The reference implementation of parameter escaping.
 
-Bytes become hexadecimal literals, and so does a text whose bytes hold a backslash or a quote in a
-charset of wide characters: then no reader of the literal needs to know the charset. Faults named
-`escape-…` can be planted.
+Bytes are written as hexadecimal literals. So is text in a multibyte character set whose encoding
+contains a backslash or a quote, which makes the literal safe in any character set. The injected
+bugs named `escape-…` change this behavior.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _SPECIAL: Final = {
 
 
 class Writer:
-    """Writes values as literals of one connection."""
+    """A writer of SQL literals for one connection's character set and SQL mode."""
 
     __slots__ = ("_backslashes", "_dicts", "_negatives", "_raw", "_wide", "codec")
 
@@ -46,7 +46,10 @@ class Writer:
         self._raw = faults.on("escape-raw-bytes")
 
     def write(self, value: object, *, inside: bool = False) -> bytes:
-        """The literal of a value, or a list of them; TypeError, ValueError: there is none."""
+        """Return the SQL literal, or list of literals, for a value.
+
+        Raise TypeError or ValueError if it has none.
+        """
         match value:
             case None:
                 return b"NULL"

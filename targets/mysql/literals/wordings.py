@@ -1,4 +1,4 @@
-"""Statements that parameters are put into: a user's text around placeholders."""
+"""The query templates into which the check `escape` puts parameters."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ NAMES: Final = ("a", "b", "A", "a_1", "x.y", "a b", "n", "s", "1", "k")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wording:
-    """`prefix` row `suffix`; a row is `before` values `after`, with separators between them."""
+    """A query template: `prefix`, a row, then `suffix`.
+
+    A row is `before`, the values joined by `separator`, then `after`.
+    """
 
     prefix: str
     separator: str = ", "
@@ -21,16 +24,16 @@ class Wording:
     before: str = ""
     after: str = ""
     folds: bool = False
-    """Clients may put several rows into one statement."""
+    """Whether clients may combine several rows into one statement."""
 
     def query(self, width: int, *, named: bool) -> str:
-        """The query as the user writes it, for rows of so many values."""
+        """Return the query as an application writes it, with `width` placeholders."""
         marks = [f"%({name_of(number)})s" if named else "%s" for number in range(width)]
         row = self.separator.join(marks)
         return f"{self.prefix}{self.before}{row}{self.after}{self.suffix}"
 
     def sent(self, percent: str) -> Wording:
-        """The texts as the server must get them, where that stands for a doubled percent sign."""
+        """Return the template as the server must receive it, with `%%` replaced by `percent`."""
         texts = {
             field.name: getattr(self, field.name).replace("%%", percent)
             for field in dataclasses.fields(self)
@@ -64,23 +67,23 @@ INSERTS: Final = (
 
 
 def name_of(number: int) -> str:
-    """The name of the parameter with this number."""
+    """Return the name of the parameter with this index."""
     return NAMES[number] if number < len(NAMES) else f"p{number}"
 
 
 def of_query(number: int) -> Wording:
-    """A wording for one row."""
+    """Return a template for a single row."""
     return QUERIES[number % len(QUERIES)]
 
 
 def of_many(case: Case) -> Wording:
-    """The wording of a case with many rows."""
+    """Return the template for a case that calls `executemany`."""
     known = INSERTS if case.call is Call.ROWS else QUERIES
     return known[case.wording % len(known)]
 
 
 def arguments(row: Sequence[object], *, named: bool) -> object:
-    """The row as the client is given it."""
+    """Return the row as the dict or tuple that is passed to the client."""
     if named:
         return {name_of(number): value for number, value in enumerate(row)}
     return tuple(row)

@@ -1,1 +1,1 @@
-"""Servers in memory, and the real clients that talk to them."""
+"""In-memory servers, and adapters that connect real clients to them."""

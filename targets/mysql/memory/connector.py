@@ -1,4 +1,4 @@
-"""mysql-connector-python, the implementation in Python, with a socket that leads to a peer."""
+"""Connects the pure Python mysql-connector-python to an in-memory peer."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer
 
 @functools.cache
 def connection_class() -> Any:
-    """Its class of connections; `peer` has to be set before it connects."""
+    """Return a connection class that uses an in-memory socket.
+
+    Set `peer` on an instance before connecting.
+    """
     from mysql.connector.connection import MySQLConnection
     from mysql.connector.network import MySQLTCPSocket
 
-    # It tells of each plugin that it has not.
+    # The library logs a message for each authentication plugin that it lacks.
     logging.getLogger("mysql.connector").setLevel(logging.CRITICAL + 1)
 
-    # The base is untyped where the package is installed without types, and not there elsewhere.
+    # The base class is untyped or missing, depending on how the package is installed.
     class InMemory(MySQLTCPSocket):  # type: ignore[misc,unused-ignore] # an untyped base
         def __init__(self, peer: Peer) -> None:
             super().__init__()
@@ -27,7 +30,7 @@ def connection_class() -> Any:
         def open_connection(self) -> None:
             self.sock: Any = MemorySocket(self.peer)
 
-    # The base is untyped where the package is installed without types, and not there elsewhere.
+    # The base class is untyped or missing, depending on how the package is installed.
     class ToPeer(MySQLConnection):  # type: ignore[misc,unused-ignore] # an untyped base
         peer: Peer
 

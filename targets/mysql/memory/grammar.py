@@ -1,4 +1,4 @@
-"""Makes and changes inputs of the check `rogue`; their form is told in `script.py`."""
+"""Generates and mutates inputs of the check `rogue`, whose format `script.py` describes."""
 
 from __future__ import annotations
 
@@ -11,11 +11,12 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 LOGIN: Final = (b"\0\0\0\0", b"\0\0\0\0", b"\0\0", b"\x0f\3\0\0", b"\x0f\1\3\0\0\0", b"")
-"""Ways to greet a client and let it in."""
+"""Step sequences that greet a client and accept its login."""
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes, determined by the arguments
+    alone."""
     draw = drawing.from_random(rng)
     if len(data) < 3 or draw.chance(0.3):
         return build(draw)[:max_size]
@@ -35,7 +36,7 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 
 def build(draw: Draw) -> bytes:
-    """A new script: mostly a login, some good turns, and then one that is not."""
+    """Generate a script: usually a login, some well-behaved steps, and then a few random steps."""
     options = bytes([draw.integer(0, 3)])
     good = b"\0\0" * draw.choice((0, 0, 1, 2, 3, 4, 6))
     steps = b"".join(_step(draw) for _ in range(draw.choice((1, 1, 2, 3))))

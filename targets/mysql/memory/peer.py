@@ -1,4 +1,6 @@
-"""What a client of MySQL offers beside a peer in memory: a session, and how to connect one."""
+"""The common interface through which checks use a MySQL client that is connected to an in-memory
+peer.
+"""
 
 from __future__ import annotations
 
@@ -11,42 +13,45 @@ from fuzzfarm.targets.toolkit.memory_network import Peer
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Settings:
-    """What the user of a client asked for."""
+    """The connection options that the application passes to a client."""
 
     charset: str = "utf8mb4"
     password: str = ""
     local_infile: bool = False
     statement_bytes: int = 0
-    """Longest statement that `executemany` may batch; 0: the client's own choice."""
+    """The longest statement that `executemany` may build, or 0 for the client's default."""
 
 
 class Session(Protocol):
-    """A user's view of one connection of a client. Documented errors are raised as `Refused`."""
+    """One client connection as the application sees it.
+
+    Documented errors are raised as `Refused`.
+    """
 
     def execute(self, query: str, parameters: object) -> object:
-        """Send a query with parameters; the rows of its answer."""
+        """Send a query with parameters and return the rows of its results."""
 
     def executemany(self, query: str, rows: Sequence[object]) -> object:
-        """The same query for each of the rows of parameters."""
+        """Run the query for each row of parameters."""
 
     def callproc(self, name: str, parameters: Sequence[object]) -> object:
         """Call a stored procedure."""
 
     def ping(self) -> None:
-        """Ask whether the server is there."""
+        """Check that the server is alive."""
 
     def reset(self) -> None:
-        """Make the connection as new, as pools do before they hand it out again."""
+        """Reset the connection, as a pool does before reusing it."""
 
     def close(self) -> None:
-        """End it; never raises."""
+        """Close the connection without raising an error."""
 
 
 Connect = Callable[[Peer, Settings], Session]
 
 
 class Refused(Exception):
-    """A documented error of the client; `reason` is its class name."""
+    """A documented error that the client raised; `reason` is its class name."""
 
     def __init__(self, reason: str, text: str = "") -> None:
         super().__init__(f"{reason}: {text}")

@@ -1,4 +1,4 @@
-"""A server that answers everything well, and remembers the statements that it was sent."""
+"""A well-behaved in-memory server that records the statements that it receives."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ QUERY: Final = 3
 
 
 def packet(sequence: int, payload: bytes) -> bytes:
-    """A payload below 16 MiB with its header."""
+    """Return a payload of less than 16 MiB with its packet header."""
     return len(payload).to_bytes(3, "little") + bytes([sequence & 0xFF]) + payload
 
 
 def greeting(
     *, status: int = 2, plugin: bytes = b"mysql_native_password", capabilities: int = 0
 ) -> bytes:
-    """Protocol 10, MySQL 8.0; `capabilities` are further ones."""
+    """Return a MySQL 8.0 greeting (protocol 10). `capabilities` are added to the default flags."""
     flags = sum(CAPABILITIES) | capabilities
     return b"".join(
         (
@@ -52,22 +52,22 @@ def greeting(
 
 
 def ok(status: int = 2) -> bytes:
-    """No rows, nothing to warn of."""
+    """Return an OK payload with no affected rows and no warnings."""
     return b"\0\0\0" + status.to_bytes(2, "little") + b"\0\0"
 
 
 def eof(status: int = 2) -> bytes:
-    """The end of columns or rows."""
+    """Return the EOF payload that ends the columns or the rows."""
     return b"\xfe\0\0" + status.to_bytes(2, "little")
 
 
 def error(text: bytes, code: int = 1064) -> bytes:
-    """A refusal with a state of the SQL standard."""
+    """Return an error payload with the SQL state 42000."""
     return b"\xff" + code.to_bytes(2, "little") + b"#42000" + text
 
 
 def column(name: bytes, kind: int = 0xFD, charset: int = 0x2D) -> bytes:
-    """The definition of a column; a VARCHAR unless told otherwise."""
+    """Return a column definition payload, by default for a VARCHAR."""
     texts = (b"def", b"", b"t", b"t", name, name)
     return b"".join(bytes([len(text)]) + text for text in texts) + (
         b"\x0c" + charset.to_bytes(2, "little") + b"\xff\0\0\0" + bytes([kind]) + bytes(5)
@@ -75,7 +75,7 @@ def column(name: bytes, kind: int = 0xFD, charset: int = 0x2D) -> bytes:
 
 
 def result_set(sequence: int, rows: Sequence[Sequence[bytes]], status: int = 2) -> bytes:
-    """Packets of a result of short texts, numbered from `sequence` on."""
+    """Return the packets of a result set of short strings, numbered from `sequence`."""
     width = len(rows[0])
     payloads = [bytes([width])]
     payloads += [column(b"c%d" % number) for number in range(width)]
@@ -86,7 +86,7 @@ def result_set(sequence: int, rows: Sequence[Sequence[bytes]], status: int = 2) 
 
 
 class Packets:
-    """Takes apart what a client sends; payloads of 16 MiB and their continuations are joined."""
+    """An incremental packet parser that joins 16 MiB payloads with their continuations."""
 
     __slots__ = ("_buffer", "_joined")
 
@@ -95,7 +95,8 @@ class Packets:
         self._joined = bytearray()
 
     def feed(self, data: bytes) -> list[tuple[int, bytes]]:
-        """Sequence number (of the last part) and payload of each packet completed."""
+        """Add bytes and return the last sequence number and the payload of each completed
+        packet."""
         self._buffer += data
         found = []
         while len(self._buffer) >= 4:
@@ -112,7 +113,9 @@ class Packets:
 
 
 class Polite:
-    """Greets, lets everybody in, and answers each statement with OK, or rows where one must."""
+    """A server that accepts any login and answers each statement with OK, or with rows for `SELECT
+    @…`.
+    """
 
     def __init__(self, *, backslash_escapes: bool = True) -> None:
         self._status = 2 if backslash_escapes else 2 | NO_BACKSLASH_ESCAPES
@@ -123,7 +126,7 @@ class Polite:
         self.statements: list[bytes] = []
 
     def received(self, data: bytes) -> None:
-        """Answer the packets that are complete."""
+        """Receive bytes from the client and queue a reply to each complete packet."""
         for sequence, payload in self._packets.feed(data):
             if not self._inside:
                 self._inside = True
@@ -134,14 +137,17 @@ class Polite:
                 self._ready += packet(sequence + 1, ok(self._status))
 
     def wanted(self) -> bytes:
-        """What is ready; nothing: the client waits for what nobody owes it."""
+        """Return the queued bytes.
+
+        An empty result means that the client is waiting for a reply that is not due.
+        """
         ready = bytes(self._ready)
         self._ready.clear()
         return ready
 
     def _answer(self, sequence: int, statement: bytes) -> bytes:
         if statement.startswith(b"SELECT @@"):
-            # A client's own question about the session, not a user's statement.
+            # The client itself queries session variables; this is not the application's statement.
             name = statement.lower()
             mode = self._mode if b"sql_mode" in name else b"1"
             return result_set(sequence, [[mode]], self._status)

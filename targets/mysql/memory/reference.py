@@ -1,8 +1,8 @@
-"""The farm's own client of text statements, strict where a server may be hostile.
+"""The reference client for text statements, which is hardened against hostile servers.
 
-A file is sent only when the user's own statement names it, a password never in clear, and an answer
-is read to its end before what was wrong with it is told. Faults named `escape-…` and `rogue-…` can
-be planted.
+It sends a file only if the application's statement names it, and never sends the password in clear
+text. It reads a reply to its end before it raises an error about it. The injected bugs named
+`escape-…` and `rogue-…` change this behavior.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ MAX_COLUMNS: Final = 4096
 
 
 def connect(peer: Peer, settings: Settings) -> Session:
-    """A connection of the reference."""
+    """Connect the reference client to `peer`."""
     return _Client(peer, settings)
 
 
 class _Client:
-    """Sends statements and reads their answers."""
+    """A connection that sends statements and reads their replies."""
 
     def __init__(self, peer: Peer, settings: Settings) -> None:
         self._peer = peer
@@ -84,7 +84,7 @@ class _Client:
         return []
 
     def _batches(self, rows: list[bytes], taken: int) -> Iterator[list[bytes]]:
-        """Rows that fit into one statement, at least one in each."""
+        """Yield batches of rows that fit into one statement, with at least one row in each."""
         batch: list[bytes] = []
         size = taken
         loses = faults.on("escape-batch-loses-row")
@@ -118,7 +118,7 @@ class _Client:
             self._broken = True
 
     def _filled(self, query: str, parameters: object) -> bytes:
-        """The query with literals in the place of its marks."""
+        """Return the query with each placeholder replaced by a literal."""
         row = iter(parameters) if isinstance(parameters, (tuple, list)) else iter(())
         names = parameters if isinstance(parameters, dict) else {}
         done: list[bytes] = []
@@ -148,11 +148,11 @@ class _Client:
         return self._command(b"\x03", statement)
 
     def _command(self, command: bytes, text: bytes) -> list[list[list[str]]]:
-        """Send a command and read all results of its answer."""
+        """Send a command and return all results of its reply."""
         if self._broken:
             raise Refused("ConnectionLost")
         if self._ready and not self._stale:
-            # Nobody asked for what is there: no telling what the next answer belongs to.
+            # After unsolicited packets, replies cannot be matched to commands reliably.
             raise self._lost("OutOfSync")
         self._expected = 0
         self._send(command + text)
@@ -169,7 +169,7 @@ class _Client:
         return results
 
     def _result(self, statement: bytes) -> tuple[list[list[str]], int, Refused | None]:
-        """Rows and status of one result, read to its end; and what was wrong in it."""
+        """Read one result to its end, and return its rows, its status and its first error."""
         head = self._read()
         if head[:1] == b"\xff":
             return [], 0, Refused("ServerError", head[9:].decode("utf-8", "replace"))
@@ -197,7 +197,10 @@ class _Client:
                 wrong = wrong or Refused("ValueError", str(error))
 
     def _send_file(self, name: bytes, statement: bytes) -> None:
-        """A file that the user's statement names, if files may be sent at all; else nothing."""
+        """Send the requested file if local files are allowed and the statement names it.
+
+        Otherwise send no data.
+        """
         named = _LOAD.match(statement)
         wanted = named is not None and named[1] == name and self._settings.local_infile
         if wanted or faults.on("rogue-infile"):
@@ -214,7 +217,7 @@ class _Client:
             try:
                 data = self._peer.wanted()
             except TimeoutError:
-                # Whatever comes later belongs to a question that nobody waits for any more.
+                # A late reply would be mistaken for the reply to the next command.
                 raise self._lost("TimedOut") from None
             if not data:
                 raise self._lost("ConnectionLost")
@@ -231,7 +234,7 @@ class _Client:
 
 
 def scramble(password: str, salt: bytes) -> bytes:
-    """The proof of `mysql_native_password`."""
+    """Return the authentication response for `mysql_native_password`."""
     if not password:
         return b""
     one = hashlib.sha1(password.encode()).digest()
@@ -246,7 +249,7 @@ def _response(proof: bytes) -> bytes:
 
 
 def _greeted(greeting: bytes) -> tuple[int, bytes]:
-    """Status and salt; Refused where the greeting is none."""
+    """Return the status flags and the salt of a greeting. Raise Refused if it is invalid."""
     end = greeting.find(b"\0", 1)
     if greeting[:1] != b"\x0a" or end < 0 or len(greeting) < end + 44:
         raise Refused("BadGreeting")
@@ -255,14 +258,14 @@ def _greeted(greeting: bytes) -> tuple[int, bytes]:
 
 
 def _count(head: bytes) -> int:
-    """Number of columns; 0: there is none."""
+    """Return the number of columns in a result header, or 0 if the header is invalid."""
     if head[:1] == b"\xfc" and len(head) == 3:
         return int.from_bytes(head[1:3], "little")
     return head[0] if head and head[0] < 251 else 0
 
 
 def _cells(data: bytes) -> list[str]:
-    """Texts below 251 bytes each; ValueError."""
+    """Decode a row of strings of less than 251 bytes each. Raise ValueError if it is malformed."""
     cells = []
     at = 0
     while at < len(data):

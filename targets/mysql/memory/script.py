@@ -1,9 +1,9 @@
-"""A server that follows a script: at each turn one step, which may be well-behaved or not.
+"""An in-memory server that performs one scripted step, valid or not, each time the client reads.
 
-An input of the check `rogue` is a byte of options (0x01 the user allows local files, 0x02 the first
-statement is a LOAD DATA LOCAL) and then steps of two bytes: what the server does at its next turn,
-and a variant. When the script is at its end the server behaves well, and closes when it owes
-nothing. Steps that no server may take make the script unlawful: then answers are not compared.
+An input of the check `rogue` starts with an option byte: 0x01 allows local files, and 0x02 makes
+the first statement a LOAD DATA LOCAL. Steps of two bytes follow, each an action and a variant.
+After the last step the server behaves correctly, and closes the connection when no reply is due. A
+step that breaks the protocol clears `lawful`, after which answers are not compared.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ CELLS: Final = (
     *((0x03, b"1x"), (0xF6, b"1.2.3"), (0xF5, b"{"), (0x10, b""), (0x0D, b"abcd"), (0x05, b"nan")),
     *((0x07, b"\0\0"), (0xF8, b"a,\xff"), (0xFF, b"\0\1")),
 )
-"""Type of a column and a text that is no value of it."""
+"""Pairs of a column type and a text that is invalid for that type."""
 RAW: Final = (
     *(b"", b"\0", b"\xff", b"\xfe", b"\xfb", b"\xfc", b"\xfd\xff\xff\xff", b"\xfe" + b"\xff" * 8),
     *(b"\xff\xff\xff\0", b"\xff\xff\xff\xff", b"\0\0\0\1", b"\1\0\0\0\0", bytes(64), b"\n8.0\0"),
@@ -39,7 +39,7 @@ OPTION_LOAD: Final = 2
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Script:
-    """What an input says."""
+    """A decoded input: two options and the server's steps."""
 
     local_infile: bool
     loads: bool
@@ -47,7 +47,7 @@ class Script:
 
 
 def read(data: bytes) -> Script:
-    """The script of an input; every input has one."""
+    """Decode any input into a script."""
     options = data[0] if data else 0
     body = data[1:]
     steps = [(body[at], body[at + 1]) for at in range(0, len(body) - 1, 2)]
@@ -55,13 +55,13 @@ def read(data: bytes) -> Script:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """The options and each step, which join to `data`."""
+    """Split `data` into the option byte and one token for each step."""
     pieces = [data[:1], *(data[at : at + 2] for at in range(1, len(data), 2))]
     return [piece for piece in pieces if piece]
 
 
 class Scripted:
-    """The peer that follows a script."""
+    """The in-memory server that follows a script."""
 
     def __init__(self, script: Script, secret: bytes) -> None:
         self._steps = list(script.steps)
@@ -77,10 +77,10 @@ class Scripted:
         self.statement = b""
         self.lawful = True
         self.sent = bytearray()
-        """All that the client wrote."""
+        """All bytes that the client sent."""
 
     def received(self, data: bytes) -> None:
-        """Note what the client sends: a command, or what a step asked it for."""
+        """Record bytes from the client: a command, or data that a step requested."""
         self.sent += data
         for sequence, payload in self._packets.feed(data):
             self._sequence = sequence + 1
@@ -94,7 +94,7 @@ class Scripted:
                 self._owes = True
 
     def wanted(self) -> bytes:
-        """The bytes of the next step; nothing: the connection is closed."""
+        """Perform the next step and return its bytes. An empty result closes the connection."""
         if self._closed:
             return b""
         if self._late:
@@ -143,7 +143,10 @@ class Scripted:
         return self._say(*payloads, polite.eof(status))
 
     def _answers(self) -> bool:
-        """Whether a statement waits for its answer; a step that answers nothing is unlawful."""
+        """Return whether a query is waiting for its reply.
+
+        If none is, mark the script as breaking the protocol.
+        """
         waits = self._phase == "commands" and self._owes and QUERIED.search(self.statement)
         self.lawful = self.lawful and bool(waits)
         self._owes = False
@@ -202,7 +205,7 @@ class Scripted:
         return self._rows([[text], [self._marker()[:0] + b"1"]], kind=kind)
 
     def _bad_column(self, variant: int) -> bytes:
-        """A column whose name is no text, or in an unknown charset."""
+        """Send a result whose column has an undecodable name or an unknown character set."""
         self._answers()
         name = (b"\xff\xfe", b"c", b"")[variant % 3]
         column = polite.column(name, 0xFD, 255 + variant * 7)
@@ -210,7 +213,7 @@ class Scripted:
         return self._say(b"\1", column, polite.eof(), row, polite.eof())
 
     def _breaks_off(self, variant: int) -> bytes:
-        """An error in the place of the columns or the rows that are left."""
+        """Send a result that is interrupted by an error before or after its first row."""
         self._answers()
         marker = bytes([len(self._marker())]) + self._marker()
         payloads = [b"\1", polite.column(b"c"), polite.eof(), marker]
@@ -225,7 +228,7 @@ class Scripted:
         return b""
 
     def _comes_late(self, _variant: int) -> bytes:
-        """The answer comes when the client, or its user, has lost patience."""
+        """Make the client's read time out, and deliver the reply on its next read."""
         self._late = self._polite(0)
         raise TimeoutError("timed out")
 
@@ -256,4 +259,4 @@ STEPS: Final[tuple[Callable[[Scripted, int], bytes], ...]] = (
     *(Scripted._out_of_step, Scripted._raw, Scripted._greet, Scripted._bad_column),
     Scripted._comes_late,
 )
-"""Steps by their number, which is the first byte of a step; numbers go around."""
+"""The actions, indexed by the first byte of a step modulo their number."""

@@ -1,4 +1,4 @@
-"""Real clients talking to a server in memory: each `Connect` makes a `Session` of one library."""
+"""Adapters that wrap each real client library in a `Session` with an in-memory server."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 @contextlib.contextmanager
 def documented(*errors: type[BaseException]) -> Iterator[None]:
-    """Within it, what a library documents to raise becomes `Refused`."""
+    """Convert the library's documented `errors` into `Refused` within the block."""
     try:
         yield
     except errors as error:
@@ -25,13 +25,14 @@ def documented(*errors: type[BaseException]) -> Iterator[None]:
 
 
 def _known(call: Callable[..., Any], options: dict[str, Any]) -> dict[str, Any]:
-    """Those of the options that this release knows."""
+    """Return the options that the installed release of `call` accepts."""
     names = inspect.signature(call).parameters
     return {name: value for name, value in options.items() if name in names}
 
 
 def pymysql() -> Connect:
-    """PyMySQL: `Connection.connect(sock)` takes any socket."""
+    """Return the connect function for PyMySQL, whose `Connection.connect(sock)` accepts any
+    socket."""
     from pymysql import err
     from pymysql.connections import Connection
 
@@ -54,7 +55,7 @@ def pymysql() -> Connect:
 
 
 class _Blocking:
-    """A connection of a library that follows PEP 249."""
+    """A session over a blocking PEP 249 connection."""
 
     def __init__(self, connection: Any, errors: type[BaseException], settings: Settings) -> None:
         self._connection = connection
@@ -98,7 +99,7 @@ class _Blocking:
 
 
 def _rows(cursor: Any) -> object:
-    """All rows of all results of a cursor, one list for each result."""
+    """Return one list of rows for each result of the cursor."""
     results = []
     while True:
         results.append(list(cursor.fetchall()) if cursor.description else [])
@@ -107,7 +108,7 @@ def _rows(cursor: Any) -> object:
 
 
 def mysql_connector() -> Connect:
-    """mysql-connector-python, the pure implementation: its socket class opens one in memory."""
+    """Return the connect function for the pure Python mysql-connector-python."""
     from mysql.connector import errors
 
     def connect(peer: Peer, settings: Settings) -> Session:
@@ -128,12 +129,14 @@ def mysql_connector() -> Connect:
 
 
 class _Connector(_Blocking):
-    """Differs from PEP 249 in how further results and a reset are asked for."""
+    """A session for mysql-connector-python, which handles multiple results and resets in its own
+    way.
+    """
 
     def execute(self, query: str, parameters: object) -> object:
         with documented(self._errors):
             cursor = self._connection.cursor()
-            # None means no parameters here: an empty tuple is the same.
+            # None means that there are no parameters, as an empty tuple does.
             cursor.execute(query, () if parameters is None else parameters)
             rows = [cursor.fetchall() if cursor.description else []]
             cursor.close()
@@ -152,7 +155,7 @@ class _Connector(_Blocking):
 
 
 def aiomysql() -> Connect:
-    """aiomysql on an event loop in memory."""
+    """Return the connect function for aiomysql on an in-memory event loop."""
     import aiomysql as library
 
     options = {"autocommit": None}
@@ -160,7 +163,7 @@ def aiomysql() -> Connect:
 
 
 def asyncmy() -> Connect:
-    """asyncmy on an event loop in memory."""
+    """Return the connect function for asyncmy on an in-memory event loop."""
     import asyncmy as library
     from asyncmy import errors
 
@@ -202,7 +205,7 @@ def _run(loop: MemoryLoop, running: Coroutine[Any, Any, Any], errors: type[BaseE
         with documented(errors, asyncio.CancelledError):
             return loop.run_until_complete(running)
     except Violation:
-        # The loop was left while tasks wait: they would stay for ever.
+        # The loop stopped with pending tasks, which would otherwise never finish.
         for task in asyncio.all_tasks(loop):
             task.cancel()
         loop.current = None
@@ -212,7 +215,7 @@ def _run(loop: MemoryLoop, running: Coroutine[Any, Any, Any], errors: type[BaseE
 
 
 class _Waiting:
-    """A connection of an asyncio library, run until it is done."""
+    """A session over an asyncio connection, which runs the event loop until each call completes."""
 
     def __init__(
         self, connection: Any, errors: type[BaseException], settings: Settings, loop: MemoryLoop
@@ -262,4 +265,4 @@ class _Waiting:
 
 
 ON_LOOP: Final[dict[str, Callable[[], Connect]]] = {"aiomysql": aiomysql, "asyncmy": asyncmy}
-"""Makers for libraries of asyncio, by distribution."""
+"""The factory of the connect function for each asyncio library, by package name."""

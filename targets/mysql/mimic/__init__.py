@@ -1,1 +1,1 @@
-"""A client's side of talks with servers written in Python."""
+"""Generates client traffic for MySQL servers written in Python."""

@@ -1,6 +1,6 @@
-"""Statements that a user asks a server's session, and what each must be answered with.
+"""Generates statements for the check `session`, each with its expected answer.
 
-The model is small: system variables of the session, the current database, and a schema of two
+A small model tracks the session's system variables, the current database and a schema of two
 databases. Source: MySQL 8.0 Reference Manual, 7.1.9 (variables), 10.9.2 (hints), 15.7.6 (SET),
 15.7.7 (SHOW), 14.15 (information functions).
 """
@@ -27,13 +27,15 @@ TEXTS: Final = ("sql_mode", "default_storage_engine", "init_connect")
 SWITCHES: Final = ("autocommit", "sql_auto_is_null")
 SCOPES: Final = ("", "SESSION ", "@@", "@@session.", "LOCAL ", "@@SESSION.", "session ", "@@local.")
 LEVELS: Final = ("REPEATABLE READ", "READ COMMITTED", "SERIALIZABLE")
-"""Without READ UNCOMMITTED, of which the parser beside the server knows nothing."""
+"""The isolation levels, except READ UNCOMMITTED, which the server's SQL parser does not know."""
 CHARSETS: Final = (
     ("latin1", "latin1_swedish_ci", "latin1_bin"),
     ("utf8mb4", "", "utf8mb4_bin"),
     ("ascii", "ascii_general_ci", "ascii_bin"),
 )
-"""Name, collation by default (empty: which one is the server's affair), and another one."""
+"""Each character set's name, default collation (empty if the server may choose) and another
+collation.
+"""
 STATEMENTS: Final = (
     "SELECT aB FROM Tt WHERE x = 'It''s'",
     "INSERT INTO t1 (c1) VALUES (1), (2)",
@@ -54,30 +56,30 @@ EXPLAINED: Final = (
     ("a query of constants", "SELECT 1"),
 )
 OPEN: Final = "anything"
-"""A cell of which nothing is said."""
+"""A placeholder for a cell whose value is not checked."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Question:
-    """One command and what its answer must be."""
+    """One command and its expected answer."""
 
     name: str
     text: str
     rows: tuple[Row, ...] | None = None
-    """Rows of its answer; None: there are none."""
+    """The expected rows, or None if an OK packet is expected."""
     ordered: bool = True
     test: Callable[[Sequence[Row]], bool] | None = None
-    """What must hold of the rows, where they are not known before."""
+    """A predicate for the rows, used when they cannot be predicted exactly."""
     reaches: bool = False
-    """The user's own session is asked; it answers with one row."""
+    """Whether the statement must reach the application's query handler, which returns one row."""
     within: Mapping[str, object] = dataclasses.field(default_factory=dict)
-    """Variables as they must be while the user's session is asked."""
+    """The values that variables must have while the application's query handler runs."""
     database: str | None = None
-    """It is no statement: the database is chosen by the client's command for that."""
+    """The database to select with COM_INIT_DB, which is then sent instead of a statement."""
 
 
 class _Model:
-    """What the session remembers."""
+    """The expected state of the session."""
 
     def __init__(self, user: str) -> None:
         self.user = user
@@ -86,7 +88,7 @@ class _Model:
 
 
 def draw_questions(choices: Choices, user: str) -> tuple[Question, ...]:
-    """A few questions of one connection."""
+    """Draw a few commands for one connection."""
     model = _Model(user)
     found: list[Question] = []
     for _ in range(choices.choice((1, 2, 3, 4, 6))):
@@ -101,7 +103,7 @@ def _shown(value: object) -> str | None:
 
 
 def _value(choices: Choices, name: str) -> tuple[str, object]:
-    """A value as it is written, and as it is then."""
+    """Draw a value for a variable, and return its SQL text and its Python value."""
     if name in NUMBERS:
         number = choices.choice((1, 2, 5, 28800, 1024, 65535))
         return str(number), number
@@ -122,7 +124,7 @@ def _cased(choices: Choices, name: str) -> str:
 
 
 def _set(choices: Choices, model: _Model) -> list[Question]:
-    """Set one variable, or several at once, and ask for them."""
+    """Draw a SET of one or more variables, followed by a query for their values."""
     names = list(dict.fromkeys(_name(choices) for _ in range(choices.choice((1, 1, 2, 3)))))
     parts = []
     values: dict[str, object] = {}
@@ -142,7 +144,7 @@ def _set(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _get(choices: Choices, model: _Model, names: Sequence[str] = ()) -> list[Question]:
-    """Ask for variables that were set."""
+    """Draw a query for variables that have been set."""
     names = names or [name for name in model.variables if choices.chance(0.5)]
     if not names:
         return []
@@ -156,7 +158,7 @@ def _get(choices: Choices, model: _Model, names: Sequence[str] = ()) -> list[Que
 
 
 def _show_variables(choices: Choices, model: _Model) -> list[Question]:
-    """SHOW VARIABLES, whole or by a pattern."""
+    """Draw a SHOW VARIABLES LIKE with a full name, a pattern or an incomplete name."""
     name = choices.choice(tuple(model.variables) or NUMBERS[:2])
     whole = (name, f"{name[:3]}%", f"%{name[3:]}", f"{name[:-1]}_")
     part = choices.chance(0.2)
@@ -179,7 +181,7 @@ def _show_variables(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _names(choices: Choices, model: _Model) -> list[Question]:
-    """SET NAMES and SET CHARACTER SET, of charsets in which ASCII stays what it is."""
+    """Draw a SET NAMES or SET CHARACTER SET for an ASCII-compatible character set."""
     name, default, other = choices.choice(CHARSETS)
     form = choices.integer(0, 2)
     written = choices.choice((name, f"'{name}'"))
@@ -203,9 +205,9 @@ def _names(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _transaction(choices: Choices, model: _Model) -> list[Question]:
-    """Begin, end, and the kind of transactions."""
+    """Draw a statement that begins or ends a transaction, or sets transaction characteristics."""
     if choices.chance(0.5):
-        # What begins and ends nothing here is answered all the same.
+        # These must be answered with OK even when they have no effect.
         text = choices.choice(("BEGIN", "COMMIT", "ROLLBACK", "START TRANSACTION", "begin"))
         return [Question(f"{text.upper()}", text)]
     level = choices.choice(LEVELS)
@@ -222,7 +224,7 @@ def _transaction(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _use(choices: Choices, model: _Model) -> list[Question]:
-    """Choose a database and ask which it is."""
+    """Draw a command that selects a database, followed by a query for the current database."""
     model.database = choices.choice(tuple(SCHEMA))
     asked = choices.choice(("DATABASE()", "SCHEMA()", "database()"))
     told = Question(f"SELECT {asked.upper()}", f"SELECT {asked}", ((model.database,),))
@@ -233,7 +235,7 @@ def _use(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _functions(choices: Choices, model: _Model) -> list[Question]:
-    """Who and when."""
+    """Draw a query for the version, the user, the time or the date."""
     same = ("VERSION(), @@version", "USER(), SESSION_USER()")
     match choices.integer(0, 3):
         case 0:
@@ -268,10 +270,10 @@ def _functions(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _constants(choices: Choices, _model: _Model) -> list[Question]:
-    """A query of no table."""
+    """Draw a SELECT of constants without a table."""
     pool = (("1", "1"), ("'a'", "a"), ("NULL", None), ("1.5", "1.5"), ("'It''s'", "It's"))
     cells = [choices.choice((*pool, ("1 + 1", "2"))) for _ in range(choices.choice((1, 1, 2, 3)))]
-    # Names of columns may be needed to be different.
+    # A server may require unique column names.
     asked = ", ".join(f"{written} AS k{at}" for at, (written, _) in enumerate(cells))
     limit = choices.choice(("", "", " LIMIT 1"))
     row = tuple(cell for _, cell in cells)
@@ -279,7 +281,7 @@ def _constants(choices: Choices, _model: _Model) -> list[Question]:
 
 
 def _statement(choices: Choices, _model: _Model) -> list[Question]:
-    """A statement of the user's own tables."""
+    """Draw a statement on the application's own tables."""
     text = choices.choice(STATEMENTS)
     return [Question("a statement", text, (("1",),), reaches=True)]
 
@@ -290,7 +292,7 @@ def _explain(choices: Choices, _model: _Model) -> list[Question]:
 
 
 def _hint(choices: Choices, model: _Model) -> list[Question]:
-    """A variable for the time of one statement."""
+    """Draw a query with a SET_VAR hint, which sets a variable for that statement only."""
     name = choices.choice(NUMBERS)
     value = choices.choice((9, 77))
     hint = f"/*+ SET_VAR({name}={value}) */"
@@ -314,7 +316,7 @@ def _hint(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _show(choices: Choices, model: _Model) -> list[Question]:
-    """What there is: databases, tables, columns."""
+    """Draw a query that lists databases, tables, columns or status information."""
     database = choices.choice(tuple(SCHEMA))
     table = choices.choice(tuple(SCHEMA[database]))
     fields = tuple(SCHEMA[database][table])
@@ -352,7 +354,9 @@ def _show(choices: Choices, model: _Model) -> list[Question]:
 
 
 def _listed(name: str, text: str, wanted: set[tuple[str]], *, whole: bool = False) -> Question:
-    """A question whose rows begin with these names, in any order."""
+    """Return a query whose first column must contain the `wanted` names in any order, and no others
+    if `whole` is true.
+    """
 
     def test(rows: Sequence[Row]) -> bool:
         found = {(row[0],) for row in rows}

@@ -1,4 +1,5 @@
-"""Adapter of mysql-mimic: its server on a stream in memory, with a session that answers by plan."""
+"""An adapter that runs mysql-mimic's server on an in-memory stream, with predefined query
+results."""
 
 from __future__ import annotations
 
@@ -18,29 +19,30 @@ Rows = Sequence[Sequence[object]]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Heard:
-    """What came out of one connection."""
+    """The outcome of one connection whose query results are predefined."""
 
     sent: bytes
-    """All that the server wrote."""
+    """All bytes that the server sent."""
     queries: tuple[str, ...]
-    """Statements that it gave to the user's session."""
+    """The statements that the server passed to the application's session."""
     failed: bool
-    """The connection ended with an error, as for a login that no server could accept."""
+    """Whether the connection ended with an error, for example after an invalid login."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reached:
-    """A statement that the library's session left to its user's."""
+    """A statement that the library passed on to the application's query handler."""
 
     sql: str
     faithful: bool
-    """It is the statement as the library's own parser reads it, but for what was taken out."""
+    """Whether the expression passed on equals the parsed statement, apart from the removed
+    hints."""
     variables: Mapping[str, object]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Asked:
-    """What came out of one connection with the library's session."""
+    """The outcome of one connection that uses the library's own session logic."""
 
     sent: bytes
     reached: tuple[Reached, ...]
@@ -48,17 +50,20 @@ class Asked:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Server:
-    """A server under test: `serve(chunks, answers)`; each statement gets the next of the answers,
-    rows or nothing."""
+    """A server under test.
+
+    `serve(chunks, answers)` runs one connection, in which each statement returns the next item of
+    `answers`: rows, or None for no result set.
+    """
 
     name: str
     serve: Callable[[Sequence[bytes], Sequence[Rows | None]], Heard]
     ask: Callable[[Sequence[bytes]], Asked]
-    """The same with the library's own session, which answers what it can by itself."""
+    """A function that runs one connection in which the library answers what it can by itself."""
 
 
 def mysql_mimic() -> Server:
-    """mysql-mimic with any user let in."""
+    """Return the adapter for mysql-mimic, which accepts any user."""
     from mysql_mimic import MysqlServer, Session
 
     for name in ("mysql_mimic", "sqlglot"):
@@ -77,8 +82,9 @@ def mysql_mimic() -> Server:
         reader.feed_eof()
         try:
             await task
-        except Exception:  # whatever ends a connection
-            # A server logs what ends a connection and lives on: the dialog says if it may end.
+        except Exception:  # any error may end a connection
+            # A real server logs such an error and keeps running. The check decides whether the
+            # connection was allowed to end.
             return True
         return False
 
@@ -86,12 +92,12 @@ def mysql_mimic() -> Server:
         left = list(answers)
         queries: list[str] = []
 
-        # The base is untyped where the package is installed without types, and not there elsewhere.
+        # The base class is untyped or missing, depending on how the package is installed.
         class Planned(Session):  # type: ignore[misc,unused-ignore]
             async def handle_query(self, sql: str, attrs: Any) -> Any:
                 del attrs
                 if sql.startswith("SHOW COLUMNS FROM"):
-                    # The server's own question, for a list of fields.
+                    # The server issues this query itself to answer COM_FIELD_LIST.
                     return None
                 queries.append(sql)
                 rows = left.pop(0) if left else None
@@ -114,9 +120,11 @@ def mysql_mimic() -> Server:
 
 
 def _asking(base: Any, reached: list[Reached]) -> Any:
-    """The library's session over the schema, which notes what is left to its user."""
+    """Return a library session for `SCHEMA` that records the statements that reach its query
+    handler.
+    """
 
-    # The base is only known once the package is there.
+    # The base class is only available once the package is installed.
     class Asking(base):  # type: ignore[misc] # its base is a value
         async def query(self, expression: Any, sql: str, *_more: object) -> Any:
             reached.append(Reached(sql, _is_faithful(expression, sql), _numbers(self)))
@@ -129,7 +137,7 @@ def _asking(base: Any, reached: list[Reached]) -> Any:
 
 
 def _is_faithful(expression: Any, sql: str) -> bool:
-    """Whether an expression is what the parser makes of the text without the hints."""
+    """Return whether `expression` equals the result of parsing `sql` without its hints."""
     import sqlglot
 
     bare = re.sub(r"/\*\+.*?\*/ ?", "", sql)
@@ -138,12 +146,15 @@ def _is_faithful(expression: Any, sql: str) -> bool:
 
 
 def _numbers(session: Any) -> dict[str, object]:
-    """The variables that statements may set for their own time; early releases miss some."""
+    """Return the current values of the variables that hints may set.
+
+    Early releases lack some of them.
+    """
     found = {}
     for name in NUMBERS:
         try:
             found[name] = session.variables.get(name)
         except Exception:
-            # The library's error for a variable that this release has not.
+            # This release does not have the variable.
             continue
     return found

@@ -1,4 +1,4 @@
-"""A talk of a client with a server: its packets, drawn, and what each must be answered with."""
+"""Generates a client's login and commands for the check `commands`, with the expected replies."""
 
 from __future__ import annotations
 
@@ -26,36 +26,39 @@ Rows = tuple[tuple[object, ...], ...]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Turn:
-    """A command and its answer: `kind` is `ok`, `rows`, `prepared`, `none`, `open`, `fetched`,
-    or `any`."""
+    """A command and its expected reply.
+
+    `kind` is `ok`, `rows`, `prepared`, `none`, `open` (a cursor), `fetched`, `maybe` (an error or
+    no reply) or `any`.
+    """
 
     name: str
     payload: bytes
     kind: str
     statement: str | None = None
-    """What the session must be given; for a prepared one, with marks for its parameters."""
+    """The statement that the session must receive; a prepared statement has placeholders here."""
     parameters: tuple[object, ...] = ()
     rows: Rows | None = None
     binary: bool = False
     last: bool = False
-    """Of rows that are fetched: there are no more behind them."""
+    """Whether this fetch exhausts the cursor."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Talk:
-    """A login and turns."""
+    """A login followed by commands."""
 
     flags: int
     login: bytes
     turns: tuple[Turn, ...]
 
     def packets(self) -> list[bytes]:
-        """All that the client sends."""
+        """Return all packets that the client sends."""
         return [packet(1, self.login), *(packet(0, turn.payload) for turn in self.turns)]
 
 
 def draw_talk(choices: Choices) -> Talk:
-    """A talk of a few turns; a ping is the last, to see that the server is still there."""
+    """Draw a login and a few commands. A final ping checks that the server still responds."""
     flags = PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     flags |= sum(flag for flag in OPTIONAL if choices.chance(0.4))
     turns: list[Turn] = []
@@ -77,7 +80,8 @@ def draw_talk(choices: Choices) -> Talk:
                 code = choices.choice((0x08, 0x09, 0x1B, 0x12, 0x40, 0xFF))
                 turns.append(Turn("unknown command", bytes([code]), "any"))
             case _:
-                # A ping tells whether there was an answer to what may have none.
+                # The ping reveals whether the server replied to a command that need not have a
+                # reply.
                 turns += (_broken(choices), Turn("ping", b"\x0e", "ok"))
     turns.append(Turn("ping", b"\x0e", "ok"))
     return Talk(flags, _login(choices, flags), tuple(turns))
@@ -101,7 +105,7 @@ def _rows(choices: Choices) -> Rows | None:
     width = choices.choice((1, 2, 3, 8, 9))
     first = tuple(draw_value(choices) for _ in range(width))
     again = choices.choice((0, 1, 3))
-    # The type of a column is that of its first value.
+    # All rows are equal, because the server infers a column's type from its first value.
     return (first, *(first for _ in range(again)))
 
 
@@ -114,7 +118,10 @@ def _query(choices: Choices, flags: int) -> Turn:
 
 
 def _prepared(choices: Choices, flags: int, number: int) -> list[Turn]:
-    """Prepare, perhaps send a long parameter by parts, execute, perhaps once more, close."""
+    """Draw the commands that prepare a statement, execute it once or twice, and close it.
+
+    The first parameter is sometimes sent in parts as long data.
+    """
     count = choices.choice((1, 0, 2, 3, 8, 9))
     statement = "SELECT " + ", ".join("?" * count) if count else "SELECT 1"
     turns = [Turn("prepare", b"\x16" + statement.encode(), "prepared", parameters=(None,) * count)]
@@ -143,7 +150,7 @@ def _prepared(choices: Choices, flags: int, number: int) -> list[Turn]:
 
 
 def _fetches(choices: Choices, mark: bytes, rows: Rows) -> list[Turn]:
-    """Fetch the rows of a cursor, some at a time, and perhaps not all."""
+    """Draw commands that fetch some or all rows of a cursor, a few at a time."""
     turns: list[Turn] = []
     left = rows
     for _ in range(choices.choice((1, 2, 3))):
@@ -159,7 +166,7 @@ def _fetches(choices: Choices, mark: bytes, rows: Rows) -> list[Turn]:
 
 
 def _change_user(choices: Choices, flags: int) -> Turn:
-    """Another user, of the same connection."""
+    """Draw a COM_CHANGE_USER command."""
     payload = b"\x11" + choices.text(32).encode() + b"v\0" + b"\0"
     payload += choices.text(64).encode() + b"d\0" + b"\x2d\0" + b"mysql_native_password\0"
     if flags & CONNECT_ATTRS:
@@ -190,10 +197,12 @@ def _execute(
 
 
 def _broken(choices: Choices) -> Turn:
-    """A command whose body is cut or wrong: an error, and no more than that."""
+    """Draw a command with a truncated or invalid body, which may cause an error reply but nothing
+    worse.
+    """
     code = choices.choice((0x17, 0x18, 0x19, 0x1A, 0x1C))
     if choices.chance(0.004):
-        # Rare, as a server that hangs here would take all the time there is.
+        # This is rare, because a server that hangs on it would use up the time budget.
         return Turn("field list", b"\4" + choices.binary(0, 3), "any")
     silent = code in (0x18, 0x19)
     body = choices.binary(0, 12)

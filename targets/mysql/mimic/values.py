@@ -1,4 +1,5 @@
-"""Values that a server is given or sends back: drawn, as parameters, and as cells of a result.
+"""Generates values, encodes them as parameters, and compares them with the cells of a server's
+result.
 
 Source: MySQL 8.0 source documentation, "Binary Protocol Resultset", "COM_STMT_EXECUTE".
 """
@@ -34,7 +35,10 @@ NULL: Final = 6
 
 
 def draw_value(choices: Choices, *, binary: bool = True) -> object:
-    """A value of any type that both directions know; bytes that are no text only if told so."""
+    """Draw a value that can be both a parameter and a cell.
+
+    Raw bytes are only drawn if `binary` is true.
+    """
     match choices.integer(0, 8 if binary else 7):
         case 0:
             return choices.choice(TEXTS) + choices.text(66000)
@@ -61,7 +65,7 @@ def draw_value(choices: Choices, *, binary: bool = True) -> object:
 
 
 def parameter(value: object) -> tuple[int, bytes]:
-    """Type and bytes of a parameter of COM_STMT_EXECUTE."""
+    """Return the type code and the encoding of a COM_STMT_EXECUTE parameter."""
     if value is None:
         return NULL, b""
     if isinstance(value, bool):
@@ -96,7 +100,7 @@ def _time(value: datetime.timedelta) -> bytes:
 
 
 def text_means(cell: bytes | None, value: object) -> bool:
-    """Whether a cell of the text protocol stands for the value."""
+    """Return whether a text protocol cell represents the value."""
     if cell is None or value is None:
         return cell is None and value is None
     try:
@@ -126,8 +130,10 @@ def _text_means(cell: bytes, value: object) -> bool:
 
 
 def binary_cell(kind: int, data: bytes, at: int) -> tuple[object, int]:
-    """The value of a cell of the binary protocol, and where it ends; IndexError or struct.error
-    where there is too little."""
+    """Decode a binary protocol cell and return its value and end.
+
+    Raise IndexError or struct.error if it is truncated.
+    """
     fixed = {1: "<b", 2: "<h", 3: "<i", 9: "<i", 8: "<q", 4: "<f", 5: "<d", 13: "<H"}.get(kind)
     if fixed:
         return struct.unpack_from(fixed, data, at)[0], at + struct.calcsize(fixed)
@@ -158,7 +164,7 @@ def _delta(body: bytes) -> datetime.timedelta:
 
 
 def binary_means(cell: object, value: object) -> bool:
-    """Whether a decoded cell stands for the value; a time of midnight may be a date."""
+    """Return whether a decoded cell represents the value. A date equals a datetime at midnight."""
     if isinstance(value, bool):
         return cell == int(value)
     if isinstance(value, datetime.datetime) and not isinstance(cell, datetime.datetime):
@@ -174,7 +180,7 @@ def binary_means(cell: object, value: object) -> bool:
 
 
 def read_length(data: bytes, at: int) -> tuple[int, int]:
-    """A length-encoded number and where it ends; IndexError."""
+    """Return a length-encoded integer and its end. Raise IndexError if there is no byte at `at`."""
     first = data[at]
     if first < 251:
         return first, at + 1

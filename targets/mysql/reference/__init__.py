@@ -1,1 +1,1 @@
-"""The farm's own client: a codec of MySQL packets, memory bounded by the bytes received."""
+"""The reference client: a MySQL packet codec whose memory use is bounded by the bytes received."""

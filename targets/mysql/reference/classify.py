@@ -1,4 +1,4 @@
-"""What a statement does to a database, by its first word: decides where a proxy sends it."""
+"""Classifies a statement by its first word, so that a proxy can route it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,9 @@ _ENDS: Final = frozenset(("COMMIT", "ROLLBACK"))
 
 
 def classify_mysql_query(statement: bytes) -> Kind:
-    """By the first word, as separated by white space; a read that locks rows is a write.
+    """Classify a statement by its first whitespace-separated word.
+
+    A read that locks rows counts as a write.
 
     >>> classify_mysql_query(b"select 1"), classify_mysql_query(b"SELECT 1 FOR UPDATE")
     ('read', 'write')

@@ -1,4 +1,4 @@
-"""The reference's conversation with a server: connects, commands, reads, until nothing is left."""
+"""Plays a dialog with the reference client, which logs in and sends one command for each reply."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ PING: Final = b"\x0e"
 QUERY: Final = b"\x03"
 PREPARE: Final = b"\x16"
 MAX_PACKET: Final = 1 << 24
-"""Size in bytes of the longest command, as the client announces it at login."""
+"""The size in bytes of the longest command, as the client announces it at login."""
 UTF8MB4: Final = 45
-"""Number of the client's character set."""
+"""The ID of the client's character set."""
 RULES: Final = meaning.Rules()
 
 
 class _Connection:
-    """One connection: bytes in, packets out."""
+    """A connection that reads and writes whole packets."""
 
     def __init__(self, server: Server) -> None:
         self.server = server
@@ -36,7 +36,7 @@ class _Connection:
         self.sequence = 0
 
     def read(self) -> bytes:
-        """The next payload; ProtocolError at the end of the stream."""
+        """Return the next payload. Raise ProtocolError at the end of the stream."""
         while not self._waiting:
             chunk = self.server.wanted()
             if not chunk:
@@ -47,12 +47,12 @@ class _Connection:
         return packet.payload
 
     def write(self, payload: bytes, *, command: bool = True) -> None:
-        """Send a payload; a command starts to count anew."""
+        """Send a payload. A command resets the sequence number to 0."""
         data, _ = packets.write_packets(payload, 0 if command else self.sequence)
         self.server.received(data)
 
     def run(self, replies: Generator[None, bytes, T]) -> T:
-        """Feed a reader of replies until it returns."""
+        """Send payloads to a reply parser until it finishes, and return its result."""
         next(replies)
         while True:
             try:
@@ -63,7 +63,7 @@ class _Connection:
 
 
 def converse(dialog: Dialog, sizes: Sequence[int] = ()) -> Outcome:
-    """See `Implementation.converse`."""
+    """Play a dialog on a new connection, as `Implementation.converse` describes."""
     server = Server(dialog, sizes)
     connection = _Connection(server)
     events: list[object] = []
@@ -83,7 +83,7 @@ def _connect(connection: _Connection, options: Options) -> None:
     wanted = handshake.WANTED
     if who.database:
         wanted |= handshake.CONNECT_WITH_DB
-    response = handshake.Response(  # by position: with keywords it takes twice as long
+    response = handshake.Response(  # keyword arguments would take twice as long
         wanted & greeting.capabilities,
         MAX_PACKET,
         UTF8MB4,
@@ -109,7 +109,7 @@ def _connect(connection: _Connection, options: Options) -> None:
 
 
 def _play(connection: _Connection, options: Options, events: list[object]) -> None:
-    """One command for each reply that the server has."""
+    """Send one command for each reply that the server has."""
     if options.command == "prepare":
         _prepared(connection, options, events)
         return

@@ -1,4 +1,6 @@
-"""The start of a connection, both sides: greeting, the client's response, proof of the password."""
+"""The connection handshake: the server's greeting, the client's response and password
+authentication.
+"""
 
 from __future__ import annotations
 
@@ -38,14 +40,17 @@ WANTED: Final = (
     | CONNECT_ATTRIBUTES
     | LENENC_AUTH
 )
-"""An allow-list, met with what the server offers: no encryption, no compression, EOF as ever."""
+"""The capabilities that the client uses if they are offered.
+
+Encryption, compression and DEPRECATE_EOF are excluded.
+"""
 _OF_RESPONSE: Final = struct.Struct("<IIB23x")
-"""Fixed part of a response: capabilities, longest packet, character set, filler."""
+"""The fixed part of a response: capabilities, maximum packet size, character set and filler."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Greeting:
-    """What a server says first."""
+    """The first packet that a server sends."""
 
     version: bytes
     connection_id: int
@@ -54,9 +59,9 @@ class Greeting:
     plugin: bytes
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Response:
-    """What a client answers to a greeting."""
+    """The client's response to a greeting."""
 
     capabilities: int
     max_packet: int
@@ -69,7 +74,11 @@ class Response:
 
 
 def parse_greeting(payload: bytes) -> Greeting:
-    """Protocol 10: version, number, 8 bytes of challenge, then a run of 8 that must be there."""
+    """Parse a protocol 10 greeting.
+
+    Raise ProtocolError unless it has a version, a connection ID, 8 challenge bytes and the 8 fixed
+    bytes after them.
+    """
     if payload[:1] == b"\xff":
         raise ProtocolError("the server refuses")
     if payload[:1] != b"\x0a":
@@ -97,7 +106,7 @@ def parse_greeting(payload: bytes) -> Greeting:
 
 
 def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
-    """What proves to know the password; empty for an empty one."""
+    """Return the authentication response for a password, which is empty for an empty password."""
     if not password:
         return b""
     challenge = challenge[:20]
@@ -111,7 +120,7 @@ def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
 
 
 def write_response(response: Response) -> bytes:
-    """The payload of a response; the capabilities say which parts it has."""
+    """Return the payload of a handshake response. The capabilities determine which parts it has."""
     flags = response.capabilities
     parts = [
         _OF_RESPONSE.pack(flags, response.max_packet, response.charset),
@@ -129,7 +138,7 @@ def write_response(response: Response) -> bytes:
 
 
 def parse_response(payload: bytes) -> Response:
-    """What a client of protocol 4.1 answered; ProtocolError where it is malformed."""
+    """Parse a protocol 4.1 handshake response. Raise ProtocolError if it is malformed."""
     if len(payload) < 33:
         raise ProtocolError("the response is too short")
     flags = int.from_bytes(payload[:4], "little")

@@ -1,4 +1,4 @@
-"""Packets and length-encoded values: what every other part of the protocol is made of."""
+"""Reads and writes packets and length-encoded values, the building blocks of the protocol."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ HEADER_BYTES: Final = 4
 MAX_PAYLOAD: Final = 0xFFFFFF
 NULL: Final = 0xFB
 _FOUR_BYTES: Final = struct.Struct("<I")
-"""Unsigned number of four bytes; as a header, 24 bits of length and then the sequence number."""
+"""An unsigned 32-bit integer. As a header, it holds a 24-bit length and the sequence number."""
 
 
 class ProtocolError(Exception):
-    """The peer broke the protocol; `str()` says how, without a byte of what it sent."""
+    """The peer violated the protocol. The message never includes bytes that the peer sent."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Packet:
-    """One packet of the wire, or several that continue each other, joined."""
+    """One packet, joined with its continuation packets if it has any."""
 
     sequence: int
-    """Of its last part: passed through, not checked."""
+    """The sequence number of the last part, which is not validated."""
     payload: bytes
 
 
 class PacketReader:
-    """Turns bytes into packets; keeps no more than the bytes of the packet that is under way."""
+    """An incremental packet parser that buffers only the bytes of the incomplete packet."""
 
     __slots__ = ("_buffer", "_continues", "_forgets", "_parts", "_reserves", "_tears")
 
@@ -42,10 +42,10 @@ class PacketReader:
         self._forgets: bytearray | None = None
 
     def feed(self, chunk: bytes) -> list[Packet]:
-        """Take `chunk`; the packets that it completes."""
+        """Add `chunk` and return the packets that it completes."""
         if self._tears and not self._buffer and 0 < len(chunk) < HEADER_BYTES:
             return []
-        data: bytes | bytearray = chunk  # most chunks begin with a packet: they are not copied
+        data: bytes | bytearray = chunk  # avoids a copy when the chunk starts a packet
         if self._buffer:
             self._buffer += chunk
             data = self._buffer
@@ -72,7 +72,7 @@ class PacketReader:
 
 
 def read_packet(data: bytes | bytearray, at: int = 0) -> tuple[Packet | None, int]:
-    """The packet that starts at `at`, and how many bytes it has; (None, 0) when bytes are missing.
+    """Return the packet at offset `at` and its size, or (None, 0) if it is incomplete.
 
     >>> read_packet(b"\\x01\\x00\\x00\\x05x rest")
     (Packet(sequence=5, payload=b'x'), 5)
@@ -88,7 +88,7 @@ def read_packet(data: bytes | bytearray, at: int = 0) -> tuple[Packet | None, in
 
 
 def write_packets(payload: bytes, sequence: int) -> tuple[bytes, int]:
-    """The packets of a payload, and the sequence number after them, which wraps at 256."""
+    """Return the packets for a payload and the next sequence number, which wraps at 256."""
     parts: list[bytes] = []
     at = 0
     while True:
@@ -102,7 +102,9 @@ def write_packets(payload: bytes, sequence: int) -> tuple[bytes, int]:
 
 
 def read_integer(data: bytes, at: int) -> tuple[int, int] | None:
-    """A length-encoded integer and where it ends; NULL is 0; None for 0xFF and truncation.
+    """Return a length-encoded integer and its end.
+
+    NULL is read as 0. Return None for 0xFF or truncated data.
 
     >>> read_integer(b"\\xfc\\xfb\\x00", 0)
     (251, 3)
@@ -123,7 +125,9 @@ def read_integer(data: bytes, at: int) -> tuple[int, int] | None:
 
 
 def write_integer(number: int) -> bytes:
-    """The shortest length-encoding; ValueError below 0 and from 2^64 on.
+    """Return the shortest length encoding of a number.
+
+    Raise ValueError unless 0 <= number < 2^64.
 
     >>> write_integer(250), write_integer(251)
     (b'\\xfa', b'\\xfc\\xfb\\x00')
@@ -139,7 +143,7 @@ def write_integer(number: int) -> bytes:
 
 
 def read_string(data: bytes, at: int) -> tuple[bytes, int]:
-    """A length-encoded string and where it ends; ProtocolError when it is cut short."""
+    """Return a length-encoded string and its end. Raise ProtocolError if it is truncated."""
     found = read_integer(data, at)
     if found is None:
         raise ProtocolError("a length is missing")
@@ -150,12 +154,12 @@ def read_string(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def write_string(text: bytes) -> bytes:
-    """A length-encoded string."""
+    """Return `text` as a length-encoded string."""
     return write_integer(len(text)) + text
 
 
 def parse_stmt_id(payload: bytes) -> int | None:
-    """The number of the statement that a command is about; None for less than 5 bytes.
+    """Return the statement ID of a command, or None if the payload has fewer than 5 bytes.
 
     >>> parse_stmt_id(b"\\x17\\x01\\x00\\x00\\x00")
     1
@@ -169,7 +173,8 @@ def parse_stmt_id(payload: bytes) -> int | None:
 
 
 def error_text(payload: bytes) -> str:
-    """The message of an ERR packet of a server since 4.1: what follows code, `#` and state.
+    """Return the message of a protocol 4.1 ERR packet, which follows the code, `#` and the SQL
+    state.
 
     >>> error_text(b"\\xff\\x10\\x04#42000No")
     'No'

@@ -1,4 +1,4 @@
-"""Replies to commands, packet by packet: OK, errors, result sets of text and binary rows."""
+"""Parses replies packet by packet: OK packets, errors, and text and binary result sets."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Row = tuple[Cell, ...]
 
 
 class ServerError(Exception):
-    """The server's own error, which leaves the connection in order."""
+    """An error that the server reported, after which the connection is still usable."""
 
     def __init__(self, code: int, state: bytes, text: str) -> None:
         super().__init__(code, text)
@@ -29,7 +29,7 @@ class ServerError(Exception):
         self.text = text
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Field:
     """A column definition."""
 
@@ -41,9 +41,9 @@ class Field:
     length: int
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # a frozen one is slow to make
+@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class ResultSet:
-    """One result; `fields` empty: an OK packet, whose numbers are there instead of rows."""
+    """One result. If `fields` is empty, it is an OK packet and has counts instead of rows."""
 
     fields: tuple[Field, ...]
     rows: tuple[Row, ...]
@@ -55,11 +55,14 @@ class ResultSet:
 
 
 Replies = Generator[None, bytes, None]
-"""Is sent one payload after the other; returns once the reply is over."""
+"""A generator that is sent one payload at a time and returns when the reply is complete."""
 
 
 def read_reply(results: list[ResultSet], *, binary: bool) -> Replies:
-    """Append all results of one command. ProtocolError; ServerError when the server reports one."""
+    """Append all results of one command to `results`.
+
+    Raise ServerError for an error reply, and ProtocolError for a malformed one.
+    """
     more = True
     while more:
         result = yield from _read_result(binary=binary)
@@ -68,7 +71,7 @@ def read_reply(results: list[ResultSet], *, binary: bool) -> Replies:
 
 
 def read_pong() -> Replies:
-    """The answer to a ping."""
+    """Parse the reply to a ping."""
     payload = yield
     check_error(payload)
     if payload[0] != 0:
@@ -77,7 +80,7 @@ def read_pong() -> Replies:
 
 
 def read_prepared() -> Generator[None, bytes, tuple[int, int]]:
-    """Number of the statement and of its parameters."""
+    """Parse the reply to a prepare command, and return the statement ID and the parameter count."""
     payload = yield
     check_error(payload)
     if len(payload) < 12 or payload[0] != 0:
@@ -90,7 +93,7 @@ def read_prepared() -> Generator[None, bytes, tuple[int, int]]:
 
 
 def check_error(payload: bytes) -> None:
-    """ServerError if the payload is an ERR packet."""
+    """Raise ServerError if the payload is an ERR packet."""
     if not payload:
         raise ProtocolError("an empty packet")
     if payload[0] != 0xFF:
@@ -107,7 +110,7 @@ def check_error(payload: bytes) -> None:
 
 
 def read_ok(payload: bytes) -> ResultSet:
-    """An OK packet."""
+    """Parse an OK packet."""
     affected = read_integer(payload, 1)
     insert_id = read_integer(payload, affected[1]) if affected else None
     if affected is None or insert_id is None or len(payload) < insert_id[1] + 4:
@@ -140,7 +143,10 @@ def _read_result(*, binary: bool) -> Generator[None, bytes, ResultSet]:
 
 
 def _is_end(payload: bytes) -> bool:
-    """An EOF packet: a row may begin with the same byte, and is longer then."""
+    """Return whether the payload is an EOF packet.
+
+    A row can start with the same byte, but is then longer.
+    """
     return payload[:1] == b"\xfe" and (len(payload) < 9 or faults.on("end-of-rows"))
 
 

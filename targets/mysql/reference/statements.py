@@ -1,4 +1,4 @@
-"""Parameters of prepared statements, in both directions."""
+"""Encodes and decodes the parameters of prepared statements."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _STRINGS: Final = frozenset((15, 16, 245, 246, 0, *range(247, 256)))
 
 
 def write_execute(number: int, values: Sequence[object]) -> bytes:
-    """COM_STMT_EXECUTE with new types for all parameters."""
+    """Return a COM_STMT_EXECUTE payload that declares the types of all parameters."""
     nulls = sum(1 << index for index, value in enumerate(values) if value is None)
     head = bytes([EXECUTE]) + number.to_bytes(4, "little") + b"\0\x01\0\0\0"
     if not values:
@@ -74,10 +74,11 @@ def _write_time(value: datetime.timedelta) -> bytes:
 
 
 def parse_execute(payload: bytes, count: int, *, attributes: bool = False) -> tuple[object, ...]:
-    """The values of COM_STMT_EXECUTE: numbers, times, decimals as their text, strings as bytes.
+    """Return the parameters of a COM_STMT_EXECUTE payload. Raise ProtocolError if it is malformed.
 
-    Unsigned and signed come out as numbers alike. With `attributes`, the client agreed to send
-    query attributes, which are left out of the result. ProtocolError where it is malformed.
+    Strings and decimals are returned as bytes, and both signed and unsigned integers as int.
+    `attributes` is whether the client agreed to send query attributes, which are omitted from the
+    result.
     """
     if payload[:1] != bytes([EXECUTE]) or parse_stmt_id(payload) is None or len(payload) < 10:
         raise ProtocolError("not an execute command")

@@ -1,7 +1,8 @@
-"""The keeper: a process that has the servers for as long as a command of the farm runs.
+"""The keeper, a process that owns the MariaDB servers for the duration of one fuzzfarm command.
 
-Workers are paused and killed with all their children, so none of them can own what others use.
-Its arguments are the descriptor of its socket, and the id of the process that it ends with.
+Workers are paused and killed together with their children, so no worker can own shared servers. The
+keeper's arguments are the file descriptor of its socket and the PID of its owner. It exits when the
+owner does.
 """
 
 from __future__ import annotations
@@ -22,11 +23,12 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 
 LOOK_S = 0.05
-"""Seconds between two looks at the owner."""
+"""The interval in seconds at which the keeper checks that its owner is alive."""
 
 
 class Keeper:
-    """The servers: started when they are first asked for, and anew after trouble."""
+    """The manager of the servers, which starts them on first use and restarts them after a
+    failure."""
 
     def __init__(self) -> None:
         self._servers: Servers | None = None
@@ -34,7 +36,8 @@ class Keeper:
         self._trouble = ""
 
     def answer(self) -> object:
-        """The fields of `Backends`, or a text that says why there are none."""
+        """Return the fields of `Backends` as a dict, or an error message if the servers cannot
+        run."""
         try:
             self._folder = self._folder or own_folder("fuzzfarm-mariadb-")
             if self._servers is not None and (trouble := self._servers.trouble()):
@@ -49,7 +52,7 @@ class Keeper:
         return dataclasses.asdict(Backends(ports, pids, NAME, servers.password, self._trouble))
 
     def stop(self) -> None:
-        """End the servers."""
+        """Stop the servers."""
         if self._servers is not None:
             self._servers.stop()
             self._servers = None
@@ -63,7 +66,7 @@ def _lives(pid: int) -> bool:
 
 
 def main(descriptor: int, owner: int) -> None:
-    """Answer whoever connects, until the owner has ended."""
+    """Answer each connection with the servers' details until the owner process exits."""
 
     def look(*_: object) -> None:
         if not _lives(owner):
@@ -71,7 +74,7 @@ def main(descriptor: int, owner: int) -> None:
 
     keeper, listener = Keeper(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
-    # A timer also notices the owner's end while the servers start, which takes seconds.
+    # A timer also detects the owner's exit during server start-up, which takes seconds.
     connects.defer_signals()
     signal.signal(signal.SIGALRM, look)
     signal.setitimer(signal.ITIMER_REAL, LOOK_S, LOOK_S)
@@ -91,5 +94,5 @@ def _leave(*_: object) -> None:
     sys.exit()
 
 
-if __name__ == "__main__" and os.fork() == 0:  # whoever started it need not wait for its end
+if __name__ == "__main__" and os.fork() == 0:  # fork, so the caller need not wait
     main(*map(int, sys.argv[1:]))

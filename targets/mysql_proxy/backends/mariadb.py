@@ -1,4 +1,4 @@
-"""A MariaDB primary and a replica that follows it, each with a folder of its own."""
+"""Starts a MariaDB primary and its replica, each with its own data directory."""
 
 from __future__ import annotations
 
@@ -19,11 +19,14 @@ from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience
 from fuzzfarm.targets.toolkit.world.process import ServerProcess, StartError
 
 NAME: Final = "fuzzfarm"
-"""Name of the database, and of the user who may use it; on the replica only to read."""
+"""The name of the database and of its user, who can only read on the replica."""
 ROOM_BYTES: Final = 200 << 20
-"""Free space that both need."""
+"""The free disk space that both servers need together."""
 FULL_BYTES: Final = 8 << 20
-"""Free space below which the disk counts as full: MariaDB then waits instead of failing."""
+"""The free space below which the disk counts as full.
+
+On a full disk, MariaDB blocks instead of failing.
+"""
 INSTALL_S: Final = 120.0
 """Seconds that mariadb-install-db may take."""
 _SMALL: Final = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M", "--debug-no-sync")
@@ -34,7 +37,7 @@ _OPTIONS: Final = (
     *("--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci"),
     *("--max-allowed-packet=64M", "--max-connections=1000", "--innodb-lock-wait-timeout=10"),
     *("--max-binlog-size=8M", "--binlog-expire-logs-seconds=30", "--binlog-format=row"),
-    # A worker is paused at any point while others have their turn.
+    # A worker can be paused at any point while other jobs run, so the timeouts are long.
     *("--connect-timeout=3600", "--net-read-timeout=3600", "--net-write-timeout=3600"),
 )
 _USERS: Final = """SET sql_log_bin = 0;
@@ -47,7 +50,10 @@ GRANT ALL ON {0}.* TO {0}@'127.0.0.1' IDENTIFIED BY '{1}';
 
 
 class Servers:
-    """Both servers, running, with the ids 1 and 2. MissingError when they do not start."""
+    """The running primary (server ID 1) and replica (ID 2).
+
+    The constructor raises MissingError if they do not start.
+    """
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.password = secrets.token_hex(12)
@@ -71,8 +77,10 @@ class Servers:
             raise
 
     def trouble(self) -> str:
-        """What has happened to them, as a participle; empty: nothing. MissingError when their disk
-        is full."""
+        """Return what went wrong with the servers, such as "killed", or "" if they are healthy.
+
+        Raise MissingError if their disk is full.
+        """
         if shutil.disk_usage(self._folder).free < FULL_BYTES:
             raise self._full()
         for process in self.processes:
@@ -86,10 +94,10 @@ class Servers:
         return "" if running == "Yes" else "out of step"
 
     def stop(self) -> None:
-        """End them, and remove their folder."""
+        """Kill the servers and remove their data."""
         for process in self.processes:
             if process.ended() is None:
-                os.kill(process.pid, signal.SIGKILL)  # nothing of theirs is worth saving
+                os.kill(process.pid, signal.SIGKILL)  # their data is disposable
             process.stop()
         shutil.rmtree(self._folder, ignore_errors=True)
 
@@ -123,7 +131,7 @@ class Servers:
         )
 
     def _ask(self, port: int, statement: str) -> Any:
-        """The first row of the reply, by the names of its columns."""
+        """Run a statement and return its first row as a dict."""
         login = {"user": "keeper", "password": self.password, "ssl_disabled": True}
         with pymysql.connect(host="127.0.0.1", port=port, read_timeout=30, **login) as connection:
             cursor = connection.cursor(pymysql.cursors.DictCursor)

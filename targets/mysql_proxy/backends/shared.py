@@ -1,4 +1,5 @@
-"""The servers of this run, asked from their keeper, which the first one who asks starts."""
+"""Obtains this run's MariaDB servers from the keeper process, and starts the keeper on first
+use."""
 
 from __future__ import annotations
 
@@ -17,28 +18,34 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.world.process import python_variables
 
 OWNER: Final = "FUZZ_COMMAND_PID"
-"""Environment variable of the farm's children: the id of the process of the command."""
+"""The environment variable that gives child processes the PID of the fuzzfarm command."""
 SHARED_TMP: Final = "FUZZ_SHARED_TMP"
 """Environment variable that names a folder which all workers of a command may write to."""
 TRIES: Final = 5
 ANSWER_S: Final = 600.0
-"""Seconds that the keeper has to answer, which is more than its own deadlines add up to."""
+"""The time limit for the keeper's answer, which exceeds the sum of the keeper's own time limits."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Backends:
-    """Primary and replica, in this order. `name` is that of user and database."""
+    """The ports and PIDs of the primary and the replica, in that order.
+
+    `name` is both the user and the database.
+    """
 
     ports: Sequence[int]
     pids: Sequence[int]
     name: str
     password: str = dataclasses.field(repr=False)
     trouble: str
-    """What happened to the servers before these, such as `killed`."""
+    """The reason why the previous servers were replaced, such as `killed`."""
 
 
 def backends() -> Backends:
-    """Servers that are well: others than before, if those were not. MissingError."""
+    """Return healthy servers, which are restarted first if necessary.
+
+    Raise MissingError if that fails.
+    """
     owner = os.environ.get(OWNER) or str(os.getpid())
     name = f"\0fuzzfarm-mariadb-{os.getuid()}-{owner}"
     for _ in range(TRIES):
@@ -62,7 +69,10 @@ def backends() -> Backends:
 
 
 def is_ours(connection: socket.socket) -> bool:
-    """Whether the peer is a process of this user's: a socket without a file has no rights."""
+    """Return whether the peer runs as the current user.
+
+    The check is needed because an abstract socket has no file permissions.
+    """
     peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
     return bool(struct.unpack("iII", peer)[1] == os.geteuid())
 
@@ -71,7 +81,7 @@ def _start(name: str, owner: str) -> None:
     with socket.socket(socket.AF_UNIX) as listener:
         try:
             listener.bind(name)
-        except OSError:  # another job was quicker
+        except OSError:  # another job bound the name first
             time.sleep(0.2)
             return
         listener.listen()

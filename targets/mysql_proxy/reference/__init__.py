@@ -1,1 +1,1 @@
-"""The reference proxy: many clients share few connections, and reads go to replicas."""
+"""The reference proxy, which pools server connections and routes reads to replicas."""

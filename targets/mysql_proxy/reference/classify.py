@@ -1,7 +1,8 @@
-"""What a statement does to data and to its session, which decides where it runs.
+"""Determines a statement's effect on data and session state, which decides where the statement
+runs.
 
-Whatever is not known to be harmless pins its session to one connection of the primary. Stored
-functions and triggers are taken to leave the session alone.
+A statement that is not known to be harmless pins its session to one connection to the primary.
+Stored functions and triggers are assumed not to change the session.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ _ASIDE: Final = {
     escapes: re.compile(rb"(%s)|`[^`]*`?|%s" % (_COMMENT, texts), re.DOTALL)
     for escapes, texts in ((True, _ESCAPED), (False, rb"""'[^']*'?|"[^"]*"?"""))
 }
-"""Whether a backslash escapes → comments, quoted names and texts."""
+"""The pattern for comments, quoted names and strings, keyed by whether backslash escapes are on."""
 _FIRST: Final = re.compile(rb"[ (]*([A-Z]*)")
 _READS: Final = frozenset(b"SELECT WITH SHOW EXPLAIN DESCRIBE DESC".split())
 _WRITES: Final = frozenset(b"INSERT UPDATE DELETE REPLACE CREATE ALTER DROP TRUNCATE".split())
@@ -39,7 +40,7 @@ _ASSIGNMENT: Final = re.compile(
 )
 _USE: Final = re.compile(rb"USE\s++(`?)(\w++)\1", re.IGNORECASE)
 Setting = tuple[bytes, bytes]
-"""Name of a variable, and what follows SET to give it its value on another connection."""
+"""A variable's name, and the text after SET that restores its value on another connection."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -47,14 +48,14 @@ class Effect:
     """The effect of a statement."""
 
     reads: bool = False
-    """Whether it does nothing else, so that a replica may run it."""
+    """Whether the statement only reads, so that a replica may run it."""
     writes: bool = False
     pins: bool = False
-    """Whether it leaves something in its connection that cannot be moved to another."""
+    """Whether the statement creates state that cannot be moved to another connection."""
     several: bool = False
     settings: tuple[Setting, ...] = ()
     schema: bytes = b""
-    """The schema that it chooses."""
+    """The schema that the statement selects, if any."""
 
 
 READ, WRITE, CONTROL = Effect(reads=True), Effect(writes=True), Effect()
@@ -62,7 +63,10 @@ PIN: Final = Effect(writes=True, pins=True)
 
 
 def effect_of(text: bytes, *, escapes: bool = True) -> Effect:
-    """The effect of any text. `escapes`: whether the session has backslashes escape in quotes."""
+    """Return the effect of any SQL text.
+
+    `escapes` is whether backslash escapes are on in the session.
+    """
     bare = _ASIDE[escapes].sub(lambda found: b" " if found[1] else b"?", text)
     bare = b" ".join(bare.upper().split()).rstrip(b"; ")
     first = _FIRST.findall(bare[:80])[0]
@@ -84,7 +88,7 @@ def effect_of(text: bytes, *, escapes: bool = True) -> Effect:
 
 
 def _of_session(text: bytes) -> Effect:
-    """The effect of USE and SET in their plain forms."""
+    """Return the effect of a simple USE or SET statement. Any other statement pins the session."""
     if used := _USE.fullmatch(text):
         return Effect(schema=used[2])
     if text[:4].upper() != b"SET ":
@@ -95,6 +99,6 @@ def _of_session(text: bytes) -> Effect:
         if found is None:
             return PIN
         name, at = (found[1] or found[2] or found[3]).lower(), found.end()
-        if name != b"autocommit":  # while it is off, the session keeps its connection
+        if name != b"autocommit":  # the status flags already track autocommit
             settings.append((name, found[0]))
     return Effect(settings=tuple(settings))

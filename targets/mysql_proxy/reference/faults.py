@@ -1,4 +1,4 @@
-"""The bugs that can be planted in the reference proxy, with the real ones that they stand for."""
+"""The bugs that can be injected into the reference proxy, with the real bugs that they imitate."""
 
 from __future__ import annotations
 

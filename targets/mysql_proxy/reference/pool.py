@@ -1,4 +1,4 @@
-"""Connections to one server, which sessions take and give back."""
+"""The pool of connections to one server, which sessions borrow and return."""
 
 from __future__ import annotations
 
@@ -15,37 +15,39 @@ from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.toolkit import faults
 
 TRUSTED_S: Final = 0.5
-"""Seconds of rest after which a connection is pinged before it is given out."""
+"""The idle time in seconds after which a connection is pinged before it is reused."""
 TROUBLE: Final = (OSError, ProtocolError, ServerError)
 
 
 class Link:
-    """One connection to a server, and what is known to be in its session."""
+    """One connection to a server, and the known state of its server-side session."""
 
     def __init__(self, pool: Pool, line: Line, schema: bytes, now_s: float) -> None:
         self.pool = pool
         self.line = line
         self.schema = schema
-        """Name of its schema; empty: unknown."""
+        """The current schema, or empty if it is unknown."""
         self.born_s = self.used_s = now_s
         self.owner: object = None
-        """State of the session that had it last."""
+        """The state object of the client session that used the connection last."""
         self.settings: dict[bytes, bytes] = {}
         self.statements: dict[int, bytes] = {}
-        """Number of a statement for the client → its four bytes for the server."""
+        """The server's four-byte statement ID for each of the client's statement IDs."""
         self.is_dirty = False
         self.reply: Reply | None = None
 
     @property
     def is_in_step(self) -> bool:
-        """Whether the server has said all that it was asked, and no more."""
+        """Whether the connection is open, with its last reply fully read and no extra bytes
+        pending.
+        """
         is_quiet = not self.line.unread_bytes or faults.on("surplus-recycled")
         is_over = self.reply is None or self.reply.is_over
         is_open = self.line.is_open or faults.on("dead-recycled")
         return is_open and (is_quiet if is_over else faults.on("half-read-recycled"))
 
     async def exchange(self, command: bytes) -> AsyncIterator[bytes]:
-        """The payloads of the reply to a command, as they come."""
+        """Send a command and yield the payloads of its reply as they arrive."""
         reply = self.reply = Reply(command[:1])
         await self.line.command(command)
         while not reply.is_over:
@@ -54,13 +56,16 @@ class Link:
             yield payload
 
     async def ask(self, command: bytes) -> list[bytes]:
-        """All payloads of the reply to a command of the proxy's own. ServerError."""
+        """Run one of the proxy's own commands and return all reply payloads.
+
+        Raise ServerError if it fails.
+        """
         payloads = [payload async for payload in self.exchange(command)]
         check_error(payloads[-1])
         return payloads
 
     async def reset(self) -> None:
-        """Have the server forget the session; the connection is closed if it does not."""
+        """Reset the server-side session, or close the connection if that fails."""
         try:
             await self.ask(RESET)
         except TROUBLE:
@@ -69,7 +74,7 @@ class Link:
 
 
 class Pool:
-    """The connections to the server at an address. A permit stands for one that is in use."""
+    """The connection pool for one server. Each connection in use holds one semaphore permit."""
 
     def __init__(self, address: Address, settings: Settings) -> None:
         self.idle: collections.deque[Link] = collections.deque()
@@ -78,7 +83,10 @@ class Pool:
         self._permits = asyncio.Semaphore(settings.max_connections + faults.on("pool-overshoots"))
 
     async def take(self, owner: object) -> Link:
-        """A connection with nothing of another owner in it. ServerError when there is none."""
+        """Borrow a connection that has no state from another owner.
+
+        Raise ServerError if none is available.
+        """
         settings = self._settings
         try:
             async with asyncio.timeout(settings.pool_timeout_s):
@@ -97,7 +105,7 @@ class Pool:
         return link
 
     def give(self, link: Link) -> None:
-        """Take a connection back, or close it."""
+        """Return a connection to the pool, or close it if it is out of sync."""
         if link.is_in_step:
             link.used_s = self._settings.clock()
             self.idle.append(link)
@@ -108,7 +116,7 @@ class Pool:
         self._permits.release()
 
     def close(self) -> None:
-        """Close the connections that nobody has."""
+        """Close all idle connections."""
         while self.idle:
             self.idle.pop().line.abort()
 
@@ -118,7 +126,7 @@ class Pool:
         return Link(self, line, login.database.encode(), self._settings.clock())
 
     async def _rested(self, owner: object) -> Link | None:
-        """The fit connection that has rested longest."""
+        """Return the usable connection that has been idle longest, or None if there is none."""
         while self.idle:
             link, is_fit = self.idle.popleft(), False
             try:

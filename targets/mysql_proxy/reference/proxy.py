@@ -1,4 +1,4 @@
-"""The proxy as a whole: a task for each client."""
+"""The top level of the reference proxy, which runs one task for each client."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 
 
 class Proxy:
-    """A proxy; `accept` is the protocol factory for a server of asyncio."""
+    """A proxy whose `accept` method is the protocol factory for an asyncio server."""
 
     def __init__(self, settings: Settings) -> None:
         self.shared = Shared(settings)
         self.sessions: set[asyncio.Task[None]] = set()
 
     def accept(self) -> Line:
-        """The proxy's end of a new connection."""
+        """Return the proxy's end of a new client connection."""
         return Line(self._begin)
 
     async def close(self) -> None:
-        """End all connections, of clients and to servers."""
-        await asyncio.sleep(0)  # a task that has not begun would not close its connection
+        """Close all connections to clients and servers."""
+        await asyncio.sleep(0)  # a task that has not started would not close its connection
         for session in self.sessions:
             session.cancel()
         await asyncio.gather(*self.sessions, return_exceptions=True)
@@ -38,4 +38,4 @@ class Proxy:
     def _end(self, session: asyncio.Task[None]) -> None:
         self.sessions.discard(session)
         if not session.cancelled():
-            session.result()  # a bug goes to the handler of the loop now, not at some collection
+            session.result()  # report a bug now rather than at garbage collection

@@ -1,4 +1,4 @@
-"""Where the reply to a command ends, and what it says of the session; rows are not read."""
+"""Finds the end of a reply and extracts its status, without parsing the rows."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ Steps = Generator[None, bytes, None]
 
 
 class Reply:
-    """The reply to a command that begins with the byte `kind`, as far as it has come."""
+    """An incremental parser for the reply to a command whose first byte is `kind`."""
 
     def __init__(self, kind: bytes) -> None:
         self.is_over = False
         self.failed = False
         self.warnings = 0
         self.rows = 0
-        """Number of rows that its results had, or that were changed."""
+        """The number of rows that were returned or changed."""
         self.status: int | None = None
-        """Last status that the server told; None: it told none."""
+        """The last status flags in the reply, or None if it had none."""
         self._steps = {PREPARE: self._prepared, FETCH: self._list}.get(kind, self._results)()
         next(self._steps)
 
     def feed(self, payload: bytes) -> None:
-        """Take its next payload. ProtocolError for one that cannot come here."""
+        """Consume the next payload. Raise ProtocolError if it is not valid at this point."""
         if not payload:
             raise ProtocolError("an empty packet")
         if payload[0] == 0xFF:
@@ -64,7 +64,10 @@ class Reply:
                 yield from self._list()
 
     def _list(self, *, of_rows: bool = False) -> Steps:
-        """Columns or rows. A row of 16 MiB begins as their end does."""
+        """Consume columns or rows up to their EOF packet.
+
+        A row of 16 MiB starts with the same byte as EOF.
+        """
         payload = yield
         while payload[0] != 0xFE or (len(payload) >= 9 and not faults.on("large-row-ends")):
             self.rows += of_rows

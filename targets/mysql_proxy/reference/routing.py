@@ -1,4 +1,4 @@
-"""Which connection a command of a session runs on, and how long the session keeps it."""
+"""Chooses the server connection for each command, and decides how long a session keeps it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit import faults
 
 
 class Shared:
-    """What all sessions of a proxy have in common."""
+    """The state that all sessions of a proxy share."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -27,25 +27,27 @@ class Shared:
         self.readers = itertools.cycle(self.pools[1:] or self.pools)
         self.statistics = Statistics()
         self.version = b""
-        """Version of the primary, which clients are greeted with."""
+        """The primary's version string, which the proxy uses in its own greeting."""
         self.prepared: set[bytes] = set()
-        """Texts that the fault `cached-unpinned` has seen."""
+        """The statements prepared so far, recorded only for the injected bug `cached-unpinned`."""
 
 
 class Router:
-    """The way of one session to the servers."""
+    """The routing state of one client session."""
 
     def __init__(self, shared: Shared, state: State) -> None:
         self.state = state
         self.kept: Link | None = None
-        """Connection to the primary, while the state is bound to it."""
+        """The connection to the primary that the session keeps while its state is bound to it."""
         self.sticky_until_s = -math.inf
         self._shared = shared
 
     @contextlib.asynccontextmanager
     async def link_for(self, effect: Effect) -> AsyncIterator[Link]:
-        """A connection with the session's state. ServerError when there is none; Lost when the
-        state has gone with its connection."""
+        """Provide a server connection that has the session's state.
+
+        Raise ServerError if none is available, and Lost if the state was lost with its connection.
+        """
         state = self.state
         link = self.kept
         if link is None or self._strays(effect):
@@ -82,11 +84,14 @@ class Router:
                     return
 
     async def let_go(self) -> None:
-        """Give the kept connection back, reset at once: others may wait for its locks."""
+        """Return the kept connection to the pool.
+
+        It is reset at once, because other clients may be waiting for its locks.
+        """
         link, self.kept = self.kept, None
         if link is None:
             return
-        link.schema = b""  # a statement that pins may have chosen another
+        link.schema = b""  # a pinning statement may have changed the schema
         try:
             if faults.on("never-reset"):
                 link.is_dirty = False
@@ -105,7 +110,7 @@ class Router:
         return await shared.primary.take(self.state)
 
     def _strays(self, effect: Effect) -> bool:
-        """Whether a planted fault takes a read away from the kept connection."""
+        """Return whether an injected bug routes this read away from the kept connection."""
         state = self.state
         fault = "snapshot-torn" if state.status & IN_TRANSACTION else "autocommit-unseen"
         return faults.on(fault) and effect.reads and not (state.is_pinned or state.has_written)

@@ -1,4 +1,4 @@
-"""One client of the proxy, from the greeting to its end. Whoever asks is let in."""
+"""Serves one client of the proxy from greeting to disconnect. Any login is accepted."""
 
 from __future__ import annotations
 
@@ -25,20 +25,21 @@ from fuzzfarm.targets.mysql_proxy.reference.state import State, Statement, value
 from fuzzfarm.targets.toolkit import faults
 
 BATCH_BYTES: Final = 1 << 16
-"""Bytes of a reply that are gathered before they are sent."""
+"""The number of reply bytes that are buffered before they are sent."""
 LASTING: Final = wire.IN_TRANSACTION | wire.AUTOCOMMIT | wire.NO_ESCAPES
-"""Bits of a status that tell of the session, not of one statement."""
+"""The status flags that describe the session rather than a single statement."""
 _WARNINGS: Final = re.compile(rb"\s*SHOW\s+WARNINGS[\s;]*", re.IGNORECASE)
 _MISREAD: Final = {
     "commit-stays": rb"COMMIT",
     "block-is-begin": rb"BEGIN NOT",
     "names-hide-autocommit": rb"SET NAMES.*autocommit",
 }
-"""Planted fault → statements behind which it takes a transaction to be open for ever."""
+"""For each injected bug, the statements after which the proxy treats a transaction as open
+forever."""
 
 
 class Session:
-    """The proxy's side of one connection of a client."""
+    """The proxy's side of one client connection."""
 
     def __init__(self, shared: Shared, client: wire.Line) -> None:
         self._shared = shared
@@ -49,8 +50,11 @@ class Session:
         self._unsent = bytearray()
 
     async def serve(self) -> None:
-        """Answer until the client leaves. A connection to a server that is lost within a command
-        ends that of the client, as it would without a proxy."""
+        """Answer commands until the client disconnects.
+
+        If a server connection is lost during a command, the client is disconnected too, as it would
+        be without a proxy.
+        """
         try:
             with contextlib.suppress(OSError, ProtocolError):
                 if await self._let_in():
@@ -124,13 +128,13 @@ class Session:
                 raise ServerError(1047, b"08S01", "Unknown command")
 
     async def _begin(self, schema: bytes, collation: int) -> None:
-        """Begin a session anew."""
+        """Start a fresh session with this schema and collation."""
         was_used = self._router.kept is not None
         await self._router.let_go()
         usual = self._shared.settings.login.database.encode()
         self._router.state = State(schema or usual, collation)
         if schema not in (b"", usual):
-            async with self._router.link_for(CONTROL):  # which fails if there is no such schema
+            async with self._router.link_for(CONTROL):  # fails if the schema does not exist
                 pass
         self._say(polite.ok(0 if was_used and faults.on("reset-status") else wire.AUTOCOMMIT))
 
@@ -161,7 +165,9 @@ class Session:
         self._shared.statistics.record(shown, took_s, ok=not reply.failed, rows=reply.rows)
 
     async def _relay(self, command: bytes, effect: Effect, link: Link) -> Reply:
-        """Hand a command to the server and its reply to the client, and learn from it."""
+        """Forward a command to the server and its reply to the client, and update the session
+        state.
+        """
         async for payload in link.exchange(command):
             self._say(payload)
             if len(self._unsent) > BATCH_BYTES:
@@ -198,7 +204,7 @@ class Session:
     async def _of_statement(self, command: bytes) -> None:
         kind, kept = command[:1], self._router.kept
         statement = self._router.state.statements.get(parse_stmt_id(command) or 0)
-        if kind == wire.LONG_DATA:  # it has no reply, not even an error
+        if kind == wire.LONG_DATA:  # never has a reply, not even an error
             if statement is not None:
                 statement.long_data.append(command[5:])
                 if sum(map(len, statement.long_data)) > wire.LARGEST_BYTES:
@@ -220,7 +226,7 @@ class Session:
                 self._say(polite.ok(self._router.state.status))
 
     async def _execute(self, command: bytes, statement: Statement) -> None:
-        effect = statement.effect if command[5:6] == b"\0" else PIN  # a cursor stays where it is
+        effect = statement.effect if command[5:6] == b"\0" else PIN  # a cursor pins the session
         pieces, statement.long_data, columns = statement.long_data, [], statement.columns
         began_s = time.perf_counter()
         async with self._router.link_for(effect) as link:
@@ -249,7 +255,10 @@ class Session:
 
 
 def parse_change(command: bytes) -> tuple[bytes, int]:
-    """Schema and collation of a command that changes the user. ProtocolError."""
+    """Return the schema and collation of a COM_CHANGE_USER command.
+
+    Raise ProtocolError if it is truncated.
+    """
     rest = command[1:].partition(b"\0")[2]
     if not rest:
         raise ProtocolError("a change of user is cut short")

@@ -12,20 +12,22 @@ from fuzzfarm.targets.mysql_proxy.line import Address, Login
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Settings:
-    """Servers, and how connections to them are used."""
+    """The servers' addresses and the options for pooling and routing."""
 
     primary: Address
     login: Login
     replicas: tuple[Address, ...] = ()
     max_connections: int = 20
-    """Number of connections to each server, at most."""
+    """The maximum number of connections to each server."""
     reset: Literal["smart", "always"] = "smart"
-    """When a connection is reset for another client; `smart`: unless it has only read."""
+    """The policy for resetting a connection between clients; `smart` skips the reset if it was only
+    used for reads.
+    """
     sticky_s: float = 2.0
-    """Seconds after a write of a client in which its reads go to the primary."""
+    """The number of seconds after a client's write during which its reads go to the primary."""
     pool_timeout_s: float | None = 5.0
-    """Seconds that a command waits for a connection; None: without a limit."""
+    """The number of seconds that a command waits for a connection, or None for no limit."""
     idle_s: float = 300.0
     lifetime_s: float = 1800.0
-    """Seconds of rest, and of age, after which a connection is not given out again."""
+    """The idle time and the age in seconds after which a connection is not reused."""
     clock: Callable[[], float] = time.monotonic

@@ -1,4 +1,4 @@
-"""What a session has in the server, kept so that any connection can be made to have it."""
+"""Tracks a client's server-side session state, so that it can be restored on any connection."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _OF_LOGIN: Final = b"character_set_client=%d, character_set_results=%d, collatio
 
 @dataclasses.dataclass(slots=True)
 class Statement:
-    """A prepared statement. `number` is what the client calls it."""
+    """A prepared statement. `number` is the ID that the client knows it by."""
 
     number: int
     text: bytes
@@ -34,19 +34,22 @@ class Statement:
     columns: int = 0
     parameters: int = 0
     types: bytes = b""
-    """Types of its parameters: a client tells them once, and each connection has to hear them."""
+    """The parameter types, which a client sends only once but every server connection needs."""
     long_data: list[bytes] = dataclasses.field(default_factory=list)
-    """Pieces of parameters for the next execution, which decides where they go."""
+    """The long data chunks, buffered until the next execution selects a connection."""
 
     async def compile(self, link: Link) -> list[bytes]:
-        """The server's reply to its text, with the client's number. ServerError."""
+        """Prepare the statement on `link` and return the reply with the client's statement ID.
+
+        Raise ServerError if that fails.
+        """
         first, *rest = await link.ask(PREPARE + self.text)
         link.statements[self.number], link.is_dirty = first[1:5], True
         self.columns, self.parameters = struct.unpack_from("<HH", first, 5)
         return [struct.pack("<xI", self.number) + first[5:], *rest]
 
     def execution(self, command: bytes, link: Link) -> bytes:
-        """The client's command to execute it, as this connection needs it."""
+        """Return the client's execute command with the statement ID and types that `link` needs."""
         at = 10 + (self.parameters + 7) // 8
         if command[at : at + 1] == b"\1":
             self.types = command[at + 1 : at + 1 + 2 * self.parameters]
@@ -62,25 +65,31 @@ class State:
         self.schema = schema
         self.collation = collation
         self.settings: dict[bytes, bytes] = {}
-        """Variable → assignment, in the order in which they were made."""
+        """The assignment for each variable, in the order in which they were made."""
         if collation != UTF8:
             self.settings[b"names"] = _OF_LOGIN % (collation, collation, collation)
         self.statements: dict[int, Statement] = {}
         self.status = AUTOCOMMIT
         self.is_pinned = False
         self.has_written = False
-        """Whether it wrote since it last gave a connection back."""
+        """Whether the session has written since it last released a connection."""
         self.warnings: list[bytes] = []
-        """Reply to SHOW WARNINGS from the connection of the last statement, if that had any."""
+        """The saved reply to SHOW WARNINGS, if the last statement had warnings."""
 
     @property
     def is_bound(self) -> bool:
-        """Whether it has to keep its connection. An error tells no status, so without autocommit a
-        transaction may be open at any time."""
+        """Whether the session must keep its connection.
+
+        Error packets have no status flags, so with autocommit off a transaction may be open at any
+        time.
+        """
         return self.is_pinned or self.status & (IN_TRANSACTION | AUTOCOMMIT) != AUTOCOMMIT
 
     async def move_to(self, link: Link, *, is_replica: bool) -> None:
-        """Give a connection the schema and the settings. ServerError when the server refuses."""
+        """Apply the session's schema and settings to a connection.
+
+        Raise ServerError if the server rejects them.
+        """
         if link.schema != self.schema and not (is_replica and faults.on("replica-keeps-schema")):
             await link.ask(USE + self.schema)
             link.schema = self.schema
@@ -92,8 +101,11 @@ class State:
             link.settings = dict(self.settings)
 
     async def pin_for(self, effect: Effect, link: Link) -> None:
-        """Pin it if the statement that is about to run needs that. Prepared statements keep the
-        schema and the syntax of their time, so they cannot be compiled anew after a change."""
+        """Pin the session if the next statement requires it.
+
+        A prepared statement keeps the schema and SQL mode under which it was prepared, so it cannot
+        be prepared again after they change.
+        """
         syntax = any(name in (b"names", b"sql_mode") for name, _ in effect.settings)
         if effect.pins or (self.statements and (syntax or effect.schema)):
             self.is_pinned = True
@@ -102,7 +114,7 @@ class State:
                     await statement.compile(link)
 
     def learn(self, effect: Effect, link: Link) -> None:
-        """Note what a statement has done on a connection."""
+        """Record the schema and settings that a statement has changed on a connection."""
         self.schema = link.schema = effect.schema or self.schema
         for name, assignment in effect.settings:
             if name == b"isolation" and faults.on("isolation-once"):
@@ -114,12 +126,15 @@ class State:
             self.statements.clear()
 
     async def save_insert_id(self, link: Link) -> None:
-        """Keep LAST_INSERT_ID() as a setting: the id in an OK packet is not always that one."""
+        """Save LAST_INSERT_ID() as a setting, because the ID in an OK packet can differ from it."""
         if (number := await value_of(b"LAST_INSERT_ID()", link)) != b"0":
             self.learn(Effect(settings=((INSERT_ID, INSERT_ID + b"=" + number),)), link)
 
 
 async def value_of(expression: bytes, link: Link) -> bytes:
-    """The value of an expression on a connection, whatever its settings; NULL is empty."""
+    """Return the value of an expression as bytes, whatever the connection's settings.
+
+    NULL becomes b"".
+    """
     payloads = await link.ask(QUERY + b"SELECT CAST(%s AS BINARY) LIMIT 1" % expression)
     return read_string(payloads[-2], 0)[0]

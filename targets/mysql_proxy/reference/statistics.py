@@ -1,4 +1,4 @@
-"""Counts and times of statements by their digests, for any number of threads and for Prometheus."""
+"""Thread-safe statement counts and timings by digest, which can be exported to Prometheus."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
 LABEL_BYTES: Final = 64
 OTHER: Final = "__other__"
-"""Label of the digests that came when all labels were taken."""
+"""The label for digests that appear after the label limit is reached."""
 BOUNDS_S: Final = (0.001, 0.01, 0.1, 1.0, 10.0, math.inf)
 _QUERIES: Final = ("SELECT", "SHOW", "DESCRIBE", "EXPLAIN", "PRAGMA")
 
 
 @dataclasses.dataclass(slots=True)
 class Entry:
-    """Sums over some statements."""
+    """The totals for a group of statements."""
 
     count: int = 0
     errors: int = 0
@@ -36,7 +36,9 @@ class Entry:
     min_s: float = math.inf
     max_s: float = 0.0
     buckets: collections.Counter[int] = dataclasses.field(default_factory=collections.Counter)
-    """Index in `BOUNDS_S` → statements that took more than the bound before, and at most that."""
+    """The number of statements in each duration bucket, keyed by the index of its upper bound in
+    `BOUNDS_S`.
+    """
 
     def add(self, took_s: float, ok: bool, rows: int) -> None:
         """Count one statement."""
@@ -49,8 +51,11 @@ class Entry:
 
 
 class Statistics:
-    """Entries for `max_digests` digests; further ones are refused, and counted. Metrics count every
-    statement, under `max_labels` labels and one for the rest."""
+    """Statement statistics with entries for at most `max_digests` digests.
+
+    Statements with further digests are only counted in `refused`. The metrics include every
+    statement, under at most `max_labels` labels plus one for the rest.
+    """
 
     def __init__(
         self, max_digests: int = 100_000, max_labels: int = 1000, slow_s: float = 1.0
@@ -65,7 +70,7 @@ class Statistics:
         self._lock = threading.Lock()
 
     def record(self, text: str, took_s: float, *, ok: bool = True, rows: int = 0) -> None:
-        """Count a statement that took so many seconds."""
+        """Record a statement that took `took_s` seconds."""
         name = digest(text)
         kind = "query" if name[:10].upper().startswith(_QUERIES) else "mutation"
         series = label(name), kind
@@ -85,17 +90,17 @@ class Statistics:
             self._slow += took_s > self._slow_s
 
     def top(self, count: int) -> list[tuple[str, Entry]]:
-        """The digests that took most time in all, the dearest first."""
+        """Return the `count` digests with the highest total time, in descending order."""
         with self._lock:
             return sorted(self.entries.items(), key=lambda item: -item[1].total_s)[:count]
 
     def reset(self) -> None:
-        """Forget the entries; metrics only ever grow."""
+        """Clear the entries. The cumulative metrics are kept."""
         with self._lock:
             self.entries.clear()
 
     def collect(self) -> list[Metric]:
-        """The metrics of one moment, as Prometheus's client asks a collector for them."""
+        """Return a snapshot of the metrics, as the Prometheus collector interface requires."""
         with self._lock:
             return [*self._metrics()]
 
@@ -120,7 +125,7 @@ class Statistics:
 
 
 def label(name: str) -> str:
-    """A digest, cut between letters to at most `LABEL_BYTES` bytes of UTF-8."""
+    """Return a digest truncated at a character boundary to at most `LABEL_BYTES` bytes of UTF-8."""
     data = name.encode("utf-8", "replace")
     if len(data) <= LABEL_BYTES:
         return name

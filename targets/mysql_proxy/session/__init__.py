@@ -1,1 +1,1 @@
-"""The check `session`: clients of a proxy get what their twins get on direct connections."""
+"""The check `session`: a client of the proxy gets the same replies as a directly connected twin."""

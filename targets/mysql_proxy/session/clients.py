@@ -1,4 +1,4 @@
-"""The clients of one test case: who comes and goes, and what concerns them all."""
+"""Manages the clients of one test case, and the actions that involve all of them."""
 
 from __future__ import annotations
 
@@ -13,25 +13,31 @@ from fuzzfarm.targets.mysql_proxy.session.twins import Prepared, Twins
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 COUNT: Final = 3
-"""Number of clients at once, and of connections in a pool: each client may keep one."""
+"""The number of concurrent clients.
+
+It is also the pool size, so each client can keep a connection.
+"""
 WAYS: Final = ("without a word", "by QUIT", "within a command", "before its reply")
-"""Ways to leave."""
+"""The ways in which a client can disconnect."""
 COLLATIONS: Final = {"utf8mb4": wire.UTF8, "latin1": 8}
 
 
 class Clients:
-    """Twins by their numbers; each pair connects when it first does something."""
+    """The numbered client pairs. Each pair connects when it is first used."""
 
     def __init__(self, rig: Rig) -> None:
         self._rig = rig
         self._there: dict[int, Twins] = {}
         self._writers: set[Twins] = set()
         self._unclosed: collections.Counter[str] = collections.Counter()
-        """Text → statements that were prepared with it, and not closed."""
+        """The number of open prepared statements for each SQL text."""
         self._columns = 0
 
     async def get(self, number: int, names: str = "utf8mb4") -> Twins:
-        """The pair with this number; with a pool of fewer connections, numbers share a pair."""
+        """Return the pair with this number.
+
+        If the pool has fewer connections, several numbers share a pair.
+        """
         rig, number = self._rig, number % (self._rig.stand.pool or COUNT)
         if number not in self._there:
             collation = COLLATIONS[names]
@@ -40,7 +46,10 @@ class Clients:
         return self._there[number]
 
     async def leave(self, twins: Twins, way: str) -> None:
-        """End both connections, that to the proxy in one of `WAYS`."""
+        """Disconnect both clients of a pair.
+
+        The proxied client does so in the given way from `WAYS`.
+        """
         self._there = {number: it for number, it in self._there.items() if it is not twins}
         client = twins.sides[0]
         if way == "by QUIT":
@@ -53,34 +62,37 @@ class Clients:
         await self._rig.leave(*twins.sides)
 
     async def replace(self, number: int, way: str = WAYS[0], names: str = "utf8mb4") -> Twins:
-        """A new pair with this number, after the one that had it has left."""
+        """Disconnect the pair with this number, if there is one, and return a new pair."""
         if there := self._there.get(number % (self._rig.stand.pool or COUNT)):
             await self.leave(there, way)
         return await self.get(number, names)
 
     async def pause(self, seconds: float) -> None:
-        """Let time pass, in which the replicas catch up."""
+        """Wait for the replicas to catch up, and then let `seconds` pass."""
         if self._writers:
             await self._rig.tables.replicate()
             self._writers.clear()
         await self._rig.stand.pause(seconds)
 
     async def widen(self) -> None:
-        """Add a column to the tables, unless a transaction would be waited for."""
+        """Add a column to both tables, unless an open transaction could block the ALTER TABLE."""
         for twins in self._there.values():
-            await twins.say("DO 0")  # an error tells no status
+            await twins.say("DO 0")  # refreshes the status, which errors lack
             if twins.sides[1].status & 3 != wire.AUTOCOMMIT:
                 return
         self._columns += 1
         await self._rig.tables.change(f"ALTER TABLE {{0}} ADD c{self._columns} INT DEFAULT 5")
 
     async def prepare(self, twins: Twins, text: str) -> Prepared | None:
-        """A new statement of a pair; None when it is refused."""
+        """Prepare a statement for a pair. Return None if it is rejected."""
         self._unclosed[twins.spelled(text)] += 1
         return await twins.prepare(text)
 
     async def close(self, twins: Twins, statement: Prepared) -> None:
-        """Close a statement. Violation when a server keeps one that all clients have closed."""
+        """Close a statement.
+
+        Raise Violation if it stays open on a server after all clients have closed it.
+        """
         text = twins.spelled(statement.text)
         self._unclosed[text] -= statement.is_open
         await twins.close(statement)
@@ -92,7 +104,9 @@ class Clients:
             raise Violation("session: a closed statement stays open on a server", statement.text)
 
     async def look_back(self) -> None:
-        """Have each client look at all that it has, a while later; and then a new one."""
+        """After a pause, compare the complete session state of each pair, and then that of a new
+        pair.
+        """
         await self.pause(3.0)
         there = [*self._there.values()]
         for twins in there:

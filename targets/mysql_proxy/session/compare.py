@@ -1,4 +1,4 @@
-"""Differences between a reply through the proxy and that on a direct connection."""
+"""Compares a reply through the proxy with the reply on a direct connection."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ FLAGS: Final = {
     wire.AUTOCOMMIT: "autocommit",
     wire.NO_ESCAPES: "backslashes",
 }
-"""Bits of a status that clients act on."""
+"""The status flags that clients depend on."""
 Difference = tuple[str, object, object]
 
 
 def require_same(said: str, proxied: Answer, direct: Answer) -> None:
-    """Violation, named by the first thing that differs in the replies to what was `said`."""
+    """Raise a Violation named after the first difference between the replies to the statement
+    `said`.
+    """
     for what, one, other in _aspects(proxied, direct):
         if one != other:
             raise Violation(f"session: {what}", f"{one!r:.200}, directly {other!r:.200}; {said}")

@@ -1,12 +1,15 @@
-"""What clients say. `{t}` is their table, `{me}` the number of the row that only one of them
-writes, so that none waits for a lock, and `{own}` a name of that connection alone."""
+"""The statements that clients send in the check `session`.
+
+`{t}` is the client's table. `{me}` is the ID of the row that only this client writes, so that no
+client waits for a lock. `{own}` is a name that is unique to the connection.
+"""
 
 from __future__ import annotations
 
 from typing import Final
 
 SERVER: Final = "CAST(@@server_id AS CHAR) AS server"
-"""First column of a reply that tells who answered; it is not compared."""
+"""A first column that identifies the server that answered. It is excluded from the comparison."""
 ROWS: Final = f"SELECT {SERVER}, t.* FROM {{t}} t ORDER BY id"
 SETTINGS_SEEN: Final = (
     "SELECT DATABASE() AS `schema`, @@autocommit, @@time_zone, @@sql_mode, @@lc_time_names, "
@@ -20,7 +23,7 @@ STATE_SEEN: Final = (
     "SELECT IS_USED_LOCK('{own}') = CONNECTION_ID() AS `lock`",
     "EXECUTE named",
 )
-"""Questions for what cannot be moved between connections."""
+"""Queries for the state that cannot be moved between connections."""
 READS: Final = (
     ROWS,
     "SELECT COUNT(*) FROM {bare}",
@@ -79,7 +82,7 @@ BINDS: Final = (
     "SET max_sort_length = 999",
     "SET div_precision_increment = @@div_precision_increment + 1",
 )
-"""Statements after which a proxy may keep the client on one connection."""
+"""Statements after which a proxy may pin the client to one connection."""
 PREPARED: Final = (
     ROWS,
     f"SELECT {SERVER}, CONCAT(?) AS given",

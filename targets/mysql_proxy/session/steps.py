@@ -17,7 +17,9 @@ from fuzzfarm.targets.mysql_proxy.session.clients import COLLATIONS, COUNT, WAYS
 CLIENT: Final = st.sampled_from((0, 0, 0, 1, 1, 2))
 NAMES: Final = st.sampled_from(tuple(COLLATIONS))
 PAUSES_S: Final = (3.0, 3.0, 0.6, 1.5, 3.0, 400.0)
-"""Beyond a sticky window, long enough for a ping, within the window, beyond an idle limit."""
+"""Pause lengths: longer than the sticky window (3), long enough for a ping (0.6), within the window
+(1.5), and longer than the idle limit (400).
+"""
 USES: Final = (
     "execute",
     "send data",
@@ -50,21 +52,24 @@ Step = Callable[..., Awaitable[None]]
 
 
 def step(**strategies: st.SearchStrategy[Any]) -> Callable[[Step], Any]:
-    """A decorator that makes a rule of a coroutine."""
+    """Return a decorator that turns a coroutine into a Hypothesis rule."""
 
     def decorate(work: Step) -> Any:
         @functools.wraps(work)
         def run(self: Sessions, **drawn: Any) -> None:
             self.do(lambda: work(self, **drawn))
 
-        # mypy fears that a strategy is named `target`, which `rule` takes for a bundle.
+        # mypy cannot rule out a strategy named `target`, which `rule` expects to be a bundle.
         return rule(**strategies)(run)  # type: ignore[call-overload]  # none is called `target`
 
     return decorate
 
 
 class Sessions(RuleBasedStateMachine):
-    """Up to three clients take turns; at the end each looks at its session, and a new one does."""
+    """A state machine with up to three clients.
+
+    At the end, each client's session state is compared, and so is that of a new client.
+    """
 
     rig: ClassVar[Rig]
 
@@ -78,7 +83,7 @@ class Sessions(RuleBasedStateMachine):
             self._is_over = False
 
     def do(self, work: Callable[[], Any]) -> None:
-        """Run a coroutine, unless one before it has failed."""
+        """Run a coroutine, unless an earlier step has failed."""
         if not self._is_over:
             self._is_over = True
             with remarked():
@@ -86,7 +91,7 @@ class Sessions(RuleBasedStateMachine):
                 self._is_over = False
 
     def teardown(self) -> None:
-        """Look at what is left."""
+        """Compare the final session states and end the test case."""
         self.do(self.clients.look_back)
         self.rig.end()
 
@@ -95,22 +100,22 @@ class Sessions(RuleBasedStateMachine):
 
     @step(client=CLIENT, text=st.sampled_from((*said.READS, *said.LOCKS)))
     async def read(self, client: int, text: str) -> None:
-        """Read."""
+        """Run a read, possibly a locking one."""
         await self._say(client, text)
 
     @step(client=CLIENT)
     async def look(self, client: int) -> None:
-        """Ask for settings and rows, by reads that bind a client to nothing."""
+        """Query the settings and the rows, using reads that do not pin the session."""
         await self._say(client, said.SETTINGS_SEEN, said.ROWS)
 
     @step(client=CLIENT, text=st.sampled_from(said.WRITES))
     async def write(self, client: int, text: str) -> None:
-        """Write, and read it at once."""
+        """Run a write and immediately read the rows back."""
         await self._say(client, text, said.ROWS)
 
     @step(client=CLIENT, text=st.sampled_from(said.CONTROLS))
     async def control(self, client: int, text: str) -> None:
-        """Begin or end a transaction, or say something that only looks so."""
+        """Begin or end a transaction, or send a statement that only looks as if it did."""
         await self._say(client, text)
 
     @step(
@@ -120,8 +125,11 @@ class Sessions(RuleBasedStateMachine):
         end=st.sampled_from((*said.COMMITS, "ROLLBACK", "ROLLBACK TO SAVEPOINT s")),
     )
     async def transact(self, client: int, begin: str, pause_s: float, end: str) -> None:
-        """Write in a transaction that takes some time, and read behind its end. Before that
-        another client has a turn, and takes the connection if the proxy has let go of it."""
+        """Write in a transaction that may take some time, end it, and read the rows.
+
+        Before the read, another client runs a statement and takes the connection if the proxy has
+        released it.
+        """
         await self._say(client, begin, said.WRITES[0], "SAVEPOINT s", said.WRITES[1])
         await self.clients.pause(pause_s)
         await self._say(client, end)
@@ -130,12 +138,14 @@ class Sessions(RuleBasedStateMachine):
 
     @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=1, max_size=4))
     async def set(self, client: int, texts: list[str]) -> None:
-        """Change settings or the schema, or try to."""
+        """Change settings or the schema, with statements that may fail."""
         await self._say(client, *texts)
 
     @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=2, max_size=4))
     async def set_between_reads(self, client: int, texts: list[str]) -> None:
-        """Have a new client, whose reads may go to a replica, look at its settings after each."""
+        """Connect a new client, whose reads may go to a replica, and query its settings after each
+        change.
+        """
         twins = await self.clients.replace(client)
         for text in texts:
             await twins.say(text, said.SETTINGS_SEEN)
@@ -150,7 +160,7 @@ class Sessions(RuleBasedStateMachine):
         twins = await self.clients.replace(1)
         await twins.say(first)
         if statement := await self.clients.prepare(twins, text):
-            await twins.say("DO 0")  # whose reply has the status that a PREPARE does not tell
+            await twins.say("DO 0")  # gets the status, which a PREPARE reply lacks
             await twins.execute(statement)
             await twins.say(*_BETWEEN[between])
             await twins.execute(statement)
@@ -158,8 +168,11 @@ class Sessions(RuleBasedStateMachine):
 
     @step(kind=st.sampled_from(tuple(_SHARED)))
     async def follow_a_client(self, kind: str) -> None:
-        """Have a new client, whom nothing pins yet, prepare what the one before it did. It writes,
-        executes a while later, and looks at its session after another client has had a turn."""
+        """Have a new, unpinned client prepare the same statements as its predecessor.
+
+        It writes, executes them after a pause, and queries its session after another client has
+        written.
+        """
         for _ in range(2):
             twins = await self.clients.replace(0)
             statements = [await self.clients.prepare(twins, text) for text in _SHARED[kind]]
@@ -172,17 +185,17 @@ class Sessions(RuleBasedStateMachine):
 
     @step(client=CLIENT, text=st.sampled_from((*said.BINDS, *said.STATE_SEEN)))
     async def bind(self, client: int, text: str) -> None:
-        """Use what belongs to one connection: variables, temporary tables, locks."""
+        """Use state that belongs to one connection: variables, temporary tables and locks."""
         await self._say(client, text)
 
     @step(client=CLIENT, texts=st.lists(st.sampled_from(_IN_A_ROW), min_size=2, max_size=3))
     async def in_one_packet(self, client: int, texts: list[str]) -> None:
-        """Send several statements at once."""
+        """Send several statements in one query."""
         await self._say(client, "; ".join(texts))
 
     @step(client=CLIENT, text=st.sampled_from(said.WARNS), other=CLIENT)
     async def ask_for_warnings(self, client: int, text: str, other: int) -> None:
-        """Cause a warning, and ask for it after another client has had a turn."""
+        """Cause a warning, and query it after another client has run a statement."""
         await self._say(client, text)
         if await self.clients.get(other) is not await self.clients.get(client):
             await self._say(other, said.ROWS)
@@ -190,7 +203,10 @@ class Sessions(RuleBasedStateMachine):
 
     @step(client=CLIENT, text=st.sampled_from(said.PREPARED), twice=st.booleans())
     async def prepare(self, client: int, text: str, twice: bool) -> None:
-        """Prepare a statement; of two with one text, close the first."""
+        """Prepare a statement.
+
+        If `twice` is true, prepare it again, close the first copy and execute the second.
+        """
         twins = await self.clients.get(client)
         first = await self.clients.prepare(twins, text)
         if twice and first and await self.clients.prepare(twins, text):
@@ -199,8 +215,10 @@ class Sessions(RuleBasedStateMachine):
 
     @step(text=st.sampled_from((*said.SETTINGS * 2, *said.BINDS, *said.WRITES)))
     async def visit(self, text: str) -> None:
-        """Have a new client say one thing and leave, which a proxy may take for harmless. The next
-        one looks at its session on a replica, and on the primary."""
+        """Have a new client send one seemingly harmless statement and disconnect.
+
+        The next client then queries its settings on a replica and on the primary.
+        """
         await (await self.clients.replace(2)).say(text)
         twins = await self.clients.replace(2)
         await twins.say(said.SETTINGS_SEEN, "BEGIN", said.SETTINGS_SEEN, "ROLLBACK")
@@ -211,7 +229,10 @@ class Sessions(RuleBasedStateMachine):
         uses=st.lists(st.sampled_from(USES), min_size=1, max_size=3),
     )
     async def use_statement(self, client: int, which: int, uses: list[str]) -> None:
-        """Use one of the prepared statements, also one that is closed; without any, a new one."""
+        """Use one of the client's prepared statements, even a closed one.
+
+        Prepare one first if there is none.
+        """
         twins = await self.clients.get(client)
         if not twins.prepared and not await self.clients.prepare(twins, said.PREPARED[which]):
             return
@@ -236,7 +257,7 @@ class Sessions(RuleBasedStateMachine):
         names=NAMES,
     )
     async def command(self, client: int, name: str, names: str) -> None:
-        """Send a command that is no query; `names` is the character set of a login."""
+        """Send a command other than a query. `names` is the character set for a new login."""
         twins = await self.clients.get(client, names)
         if name in ("RESET", "CHANGE_USER"):
             await twins.begin_anew(None if name == "RESET" else COLLATIONS[names])
@@ -246,15 +267,17 @@ class Sessions(RuleBasedStateMachine):
 
     @step(client=CLIENT, way=st.sampled_from(WAYS), names=NAMES)
     async def leave(self, client: int, way: str, names: str) -> None:
-        """Leave; another client comes, with this character set, and has to see defaults."""
+        """Replace a client with a new one that uses the character set `names` and must see default
+        settings.
+        """
         await (await self.clients.replace(client, way, names)).say(said.SETTINGS_SEEN)
 
     @step(seconds=st.sampled_from(PAUSES_S))
     async def pause(self, seconds: float) -> None:
-        """Do nothing."""
+        """Let time pass without sending anything."""
         await self.clients.pause(seconds)
 
 
 def machine(rig: Rig) -> type[Sessions]:
-    """The machine over a proxy."""
+    """Return the state machine class for a proxy."""
     return type("Sessions", (Sessions,), {"rig": rig})

@@ -1,4 +1,4 @@
-"""A client of the proxy and its twin on a direct connection, who do the same."""
+"""A client of the proxy and its directly connected twin, which send the same commands."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _connections: Final = itertools.count()
 
 @dataclasses.dataclass(slots=True)
 class Prepared:
-    """A statement of both twins."""
+    """A statement that both twins have prepared."""
 
     text: str
     numbers: tuple[int, ...]
@@ -38,20 +38,23 @@ class Prepared:
 
 
 class Twins:
-    """The pair that writes row `me`. `writers` has the pairs whose writes a replica may lack."""
+    """The pair of clients that writes row `me`.
+
+    `writers` holds the pairs whose writes a replica may not have yet.
+    """
 
     def __init__(
         self, rig: Rig, me: int, sides: tuple[Client, Client], writers: set[Twins]
     ) -> None:
         self.sides = sides
-        """The client of the proxy, and the direct one."""
+        """The proxied client and the direct client."""
         self.prepared: list[Prepared] = []
         self._rig = rig
         self._writers = writers
         self._may_be_bound = False
         self._is_uncommitted = False
         self._committed_s = self._acted_s = -math.inf
-        """Times of the last commit of a write, and of the last command that was no read."""
+        """The times of the last committed write and of the last command that was not a read."""
         schema, number = rig.stand.place.login.database, next(_connections)
         is_mariadb = b"MariaDB" in sides[1].line.greeting.version
         self._names = [
@@ -68,21 +71,21 @@ class Twins:
         require_same("at the login", sides[0].welcome, sides[1].welcome)
 
     def spelled(self, text: str, side: int = 0) -> str:
-        """A statement with the names of one side."""
+        """Return a statement with its placeholders filled in for one side."""
         return text.format_map(self._names[side])
 
     async def say(self, *texts: str) -> None:
-        """Have both send statements, each as a query."""
+        """Send each statement as a query on both sides, and compare the replies."""
         for text in texts:
             self._may_be_bound |= text not in _MOVABLE
             await self._both(text, [wire.QUERY + self.spelled(text, n).encode() for n in (0, 1)])
 
     async def command(self, name: str, command: bytes) -> None:
-        """Have both send a command that is no query."""
+        """Send a command other than a query on both sides, and compare the replies."""
         await self._both(name, [command, command])
 
     async def begin_anew(self, collation: int | None) -> None:
-        """Change the user, to one with this collation; None: reset the connection."""
+        """Send COM_CHANGE_USER with this collation, or COM_RESET_CONNECTION if it is None."""
         if collation is None:
             await self.command("COM_RESET_CONNECTION", wire.RESET)
         else:
@@ -91,7 +94,7 @@ class Twins:
         self.prepared, self._may_be_bound, self._is_uncommitted = [], False, False
 
     async def prepare(self, text: str) -> Prepared | None:
-        """A new statement; None when it is refused."""
+        """Prepare a statement on both sides. Return None if it is rejected."""
         numbers, answers = [], []
         self._may_be_bound = True
         for side, client in enumerate(self.sides):
@@ -103,7 +106,7 @@ class Twins:
         require_same(f"COM_STMT_PREPARE {text}", *answers)
         if not numbers:
             return None
-        # A number may be given again once its statement is closed.
+        # A statement ID may be reused once its statement is closed.
         self.prepared = [
             *(it for it in self.prepared if it.is_open),
             Prepared(text, tuple(numbers)),
@@ -111,7 +114,7 @@ class Twins:
         return self.prepared[-1]
 
     async def execute(self, statement: Prepared) -> None:
-        """Execute it; as drivers do, tell the type of its parameter only once."""
+        """Execute a statement. Like real drivers, send the parameter type only the first time."""
 
         def command(number: int) -> bytes:
             if "?" not in statement.text:
@@ -124,19 +127,19 @@ class Twins:
         statement.has_types, statement.has_data = True, False
 
     async def reset(self, statement: Prepared) -> None:
-        """Have the statement forget its long data."""
+        """Reset a statement, which discards its long data."""
         await self._of(statement, "COM_STMT_RESET", lambda n: _about(wire.RESET_STATEMENT, n))
         statement.has_data = False
 
     async def send_data(self, statement: Prepared) -> None:
-        """Send its parameter ahead, if it has one."""
+        """Send the statement's parameter in advance as long data, if it has a parameter."""
         if "?" in statement.text and statement.is_open and not statement.has_data:
             statement.has_data = True
             for client, number in zip(self.sides, statement.numbers, strict=True):
                 await client.send(_about(wire.LONG_DATA, number) + b"\0\x0034")
 
     async def close(self, statement: Prepared) -> None:
-        """Close it; a ping shows that the command, which has no reply, has been read."""
+        """Close a statement. The command has no reply, so a ping confirms that it was processed."""
         statement.is_open = False
         for client, number in zip(self.sides, statement.numbers, strict=True):
             await client.send(_about(wire.CLOSE, number))
@@ -146,7 +149,7 @@ class Twins:
         await self._both(text, [*map(command, statement.numbers)])
 
     async def _both(self, text: str, commands: list[bytes]) -> None:
-        # A replica may lag behind the writes of others, never behind a client's own.
+        # A client may miss the recent writes of other clients, but never its own.
         if ("FROM {t}" in text or "{bare}" in text) and self._writers - {self}:
             await self._rig.tables.replicate()
             self._writers.clear()
@@ -162,7 +165,7 @@ class Twins:
         now_s = self._rig.stand.now_s or 0.0
         if text not in _ONLY_READS:
             self._acted_s = now_s
-            if self._rig.tables.is_changed:  # many statements commit
+            if self._rig.tables.is_changed:  # many statements commit implicitly
                 self._writers.add(self)
         self._is_uncommitted |= writes and direct.error is None
         if self._is_uncommitted and not status & wire.IN_TRANSACTION:
@@ -171,10 +174,10 @@ class Twins:
                 self._committed_s = now_s
 
     def _require_server(self, text: str, server_id: bytes | None) -> None:
-        """Violation when the wrong server has answered a read."""
+        """Raise Violation if the wrong server answered a read."""
         stand, status = self._rig.stand, self.sides[1].status
         if not (server_id or b"").isdigit():
-            return  # the reply to something else, as the comparison will say
+            return  # a reply to another query, which the comparison reports
         if not self._rig.tables.is_primary(server_id):
             if status & wire.IN_TRANSACTION:
                 raise Violation("session: a replica answers within a transaction", text)

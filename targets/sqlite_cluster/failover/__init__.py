@@ -21,11 +21,14 @@ SCENARIOS: Final[Mapping[str, tuple[int, Callable[[Cluster, float], str]]]] = Ma
         "roles": (3, scenarios.roles),
     }
 )
-"""Name → number of nodes, and what happens to them."""
+"""The number of nodes and the function for each scenario."""
 
 
 def check(data: bytes, subject: Implementation) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario that `data` names and return its measurements.
+
+    Raise Violation if it fails.
+    """
     name, scale = scenario.read(data, SCENARIOS, largest=10)
     count, play = SCENARIOS[name]
     with Cluster(subject, count) as cluster:

@@ -1,4 +1,4 @@
-"""Changes of roles, as the logs of nodes tell them."""
+"""Reads and validates the role changes in the nodes' logs."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ _CHANGE: Final = re.compile(r"\b(start|healthy|stop) (\w+)(?: in epoch (\d+))?$"
 
 
 HEALTHY: Final = "healthy "
-"""Beginning of what a node logs when it is useful in its role."""
+"""The start of the log message with which a node reports that it is operational in its role."""
 
 
 def are_healthy(logs: Sequence[str]) -> bool:
-    """Whether the last change in each of these logs is that a role became healthy."""
+    """Return whether the last role message in every log reports a healthy role."""
     changes = [_CHANGE.findall(log) for log in logs]
     return all(told and told[-1][0] == HEALTHY.strip() for told in changes)
 
 
 def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
-    """Number of changes in `logs`, which has those of each node, one for each life.
+    """Return the number of role changes in `logs`, which has one log for each run of each node.
 
-    Violation when a change is not one stop of the old role and then one start of the new one, when
-    a role becomes healthy other than once, right behind its start, or when two nodes led in one
-    epoch.
+    Raise Violation unless each change is one stop of the old role followed by one start of the new
+    role. Also raise it if a "healthy" message does not directly follow its start, or if an epoch
+    has two primaries.
     """
     count = 0
     led: dict[str, str] = {}
@@ -42,7 +42,7 @@ def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
         roles = [role for verb, role, _ in told if verb == "start"]
         right = [f"{verb} {role}" for role in roles for verb in ("start", "stop")]
         again = any(old == new for old, new in itertools.pairwise(roles))
-        if again or words not in (right, right[:-1]):  # a life may end between the two
+        if again or words not in (right, right[:-1]):  # the last role may not have stopped
             detail = f"{name}: {', '.join(words)}"
             raise Violation("failover: a role does not stop and start once", detail)
         for epoch in [epoch for _, role, epoch in told if epoch and role == "primary"]:

@@ -1,4 +1,6 @@
-"""Nodes on addresses of their own on loopback, what clients wrote to them, and what must hold."""
+"""A cluster of processes on separate loopback addresses, with client operations and invariant
+checks.
+"""
 
 from __future__ import annotations
 
@@ -22,24 +24,26 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import START_S, free_port
 
 LOOK_S: Final = 0.25
-"""Seconds between two looks at something that is waited for."""
+"""The polling interval in seconds."""
 WRITE_S: Final = 60.0
-"""Seconds after which a client gives up a row that nobody takes."""
+"""The number of seconds for which a client retries a write that no node accepts."""
 SPREAD_S: Final = 30.0
-"""Seconds within which a row that counts is on all nodes."""
+"""The number of seconds within which a committed row must reach all nodes."""
 NAMES: Final = "abcdefg"
 _NUMBERS: Final = itertools.count()
 T = TypeVar("T")
 
 
 def new_address() -> str:
-    """An address of this machine that no other process uses for a cluster."""
+    """Return a loopback address derived from the PID, so that clusters of other processes do not
+    use it.
+    """
     pid = os.getpid()
     return f"127.{128 + (pid >> 8) % 64}.{pid % 256}.{next(_NUMBERS) % 250 + 1}"
 
 
 class Cluster:
-    """Processes of one cluster, which end with the context."""
+    """The processes of one cluster, which are stopped when the context exits."""
 
     def __init__(self, subject: Implementation, count: int) -> None:
         self._folder = own_folder("fuzzfarm-cluster-")
@@ -48,7 +52,7 @@ class Cluster:
         self._program = subject.program
         self._client: Any = None
         self.rows: dict[str, str] = {}
-        """Rows that a client was told to count."""
+        """The rows whose writes were acknowledged to a client."""
         self.nodes = [
             Process(name, (address, self._port), self._folder / name)
             for name, address in self._addresses.items()
@@ -65,11 +69,11 @@ class Cluster:
 
     @property
     def running(self) -> list[Process]:
-        """Nodes that can answer."""
+        """The nodes that are neither dead nor frozen."""
         return [node for node in self.nodes if node.is_running]
 
     def start(self, *nodes: Process, founds: bool = False) -> None:
-        """Start nodes at once, and wait until they serve clients."""
+        """Start nodes concurrently, and wait until they answer queries."""
         places = [f"{name}={address}" for name, address in self._addresses.items()]
         for node in nodes:
             words = [*self._program, node.name, *places, "--folder", str(node.folder)]
@@ -81,9 +85,11 @@ class Cluster:
     def within(
         self, limit_s: float, look: Callable[[], T | None], otherwise: str
     ) -> tuple[T, float]:
-        """What `look` finds, and the seconds that it took. Violation with the words `otherwise`
-        when there is nothing in time; the last look is behind the limit. MachineBusyError when it
-        is late by no more than the load of the machine explains."""
+        """Poll `look` until it returns a true value, and return that value and the elapsed seconds.
+
+        Raise a Violation with the text `otherwise` if a poll after the limit still finds nothing.
+        Raise MachineBusyError if the machine's load can explain the delay.
+        """
         began_s, deadline = time.monotonic(), machine_load.Deadline(limit_s, otherwise)
         while True:
             took_s = time.monotonic() - began_s
@@ -95,7 +101,9 @@ class Cluster:
             time.sleep(LOOK_S)
 
     def watch(self, for_s: float, look: Callable[[], Sequence[str]], what: str) -> None:
-        """Violation with the words `what` when `look` finds something within so many seconds."""
+        """Poll `look` for `for_s` seconds, and raise a Violation with the text `what` if it finds
+        anything.
+        """
         end_s = time.monotonic() + for_s
         while time.monotonic() < end_s:
             if found := self._look(look):
@@ -103,43 +111,51 @@ class Cluster:
             time.sleep(LOOK_S)
 
     def _look(self, look: Callable[[], T | None]) -> T | None:
-        """What `look` finds; None when a node does not answer: it may be busy, and is asked
-        again. Violation when one has died by itself."""
+        """Return `look()`, or None if a node does not answer, because it may only be busy.
+
+        Raise Violation if a node has exited unexpectedly.
+        """
         for node in self.nodes:
             node.require_alive()
         with contextlib.suppress(pymysql.MySQLError):
             return look()
         return None
 
-    # What nodes say
+    # Queries of the cluster's state
 
     def agree(self) -> bool:
-        """Whether each node that runs sees just those."""
+        """Return whether each running node sees exactly the running nodes as members."""
         names = {node.name for node in self.running}
         seen = "SELECT name FROM nodes WHERE is_there"
         return all({name for (name,) in node.ask(seen)} == names for node in self.running)
 
     def leader(self) -> Process | None:
-        """The node that all who run take for the only primary; None while they differ."""
+        """Return the node that all running nodes regard as the only primary, or None if they
+        disagree.
+        """
         seen = {node.ask("SELECT name FROM nodes WHERE role = 'primary'") for node in self.running}
         return next((node for node in self.running if seen == {((node.name,),)}), None)
 
     def primaries(self) -> list[str]:
-        """Names of those who say of themselves that they lead."""
+        """Return the names of the nodes that consider themselves primary."""
         own = "SELECT name FROM nodes WHERE name = %s AND role = 'primary'"
         return [node.name for node in self.running if node.ask(own, node.name)]
 
-    # What clients do
+    # Client operations
 
     def write(self, rows: Mapping[str, str]) -> None:
-        """Write rows to whoever leads, one after the other; those that count are in `rows`."""
+        """Write rows to the current primary one at a time, and add each to `self.rows` once it is
+        acknowledged.
+        """
         for key, value in rows.items():
             self.within(WRITE_S, functools.partial(self._wrote, (key, value)), "nobody takes a row")
             self.rows[key] = value
 
     def _wrote(self, row: tuple[str, str]) -> bool:
-        """Whether a row counts now. It may be written twice, as nobody knows the end of some
-        writes."""
+        """Try to write a row, and return whether it was acknowledged.
+
+        REPLACE makes it safe to retry a write whose outcome is unknown.
+        """
         try:
             if self._client is None:
                 leader = self.leader()
@@ -159,20 +175,24 @@ class Cluster:
             self._client = None
 
     def have_rows(self) -> bool:
-        """Whether all that counts is on each node that runs."""
+        """Return whether every running node has all acknowledged rows."""
         return all(
             self.rows.items() <= dict(node.ask("SELECT * FROM rows")).items()
             for node in self.running
         )
 
     def spread(self) -> float:
-        """Seconds until all that counts is on each node that runs. Violation when it is not."""
+        """Wait until every running node has all acknowledged rows, and return the seconds that
+        took.
+
+        Raise Violation on timeout.
+        """
         return self.within(SPREAD_S, self.have_rows, "a row that counts is missing on a node")[1]
 
-    # What must hold at any time
+    # Invariants
 
     def require_read_only(self) -> None:
-        """Violation when a node takes a row without having led."""
+        """Raise Violation if a node that has never been primary accepts a write."""
         for node in self.running:
             with contextlib.suppress(pymysql.MySQLError):
                 node.ask("REPLACE INTO rows VALUES ('anybody', 'takes this')")
@@ -180,11 +200,11 @@ class Cluster:
                     raise Violation("failover: a replica takes a row", node.name)
 
     def require_roles(self) -> int:
-        """Number of changes of roles in the logs. Violation when one is not as it should be."""
+        """Return the number of role changes in the logs. Raise Violation if one is invalid."""
         return count_changes({node.name: node.logs for node in self.nodes})
 
     def last_words(self) -> str:
-        """The ends of all logs, for a person who looks for the reason of a failure."""
+        """Return the last lines of each node's log, to help diagnose a failure."""
         return "\n".join(
             f"{node.name}: {line}"
             for node in self.nodes

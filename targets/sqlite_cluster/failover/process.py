@@ -1,4 +1,4 @@
-"""One node of a cluster as a process, and an ordinary MySQL client that asks it."""
+"""Controls one node as a process, and queries it with an ordinary MySQL client."""
 
 from __future__ import annotations
 
@@ -16,43 +16,48 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import ServerProcess, python_variables
 
 ANSWER_S: Final = 20.0
-"""Seconds for which a client waits: a node itself gives up a write after 8."""
+"""The client's timeout in seconds.
+
+It exceeds the 8 seconds after which a node gives up on a write.
+"""
 DYING_S: Final = 10.0
 REFUSED: Final = 2
-"""Exit code of a node that cannot run as it was told to."""
+"""The exit code of a node that cannot start with the given arguments."""
 LOG_LINES: Final = 10_000
 
 
 class Process:
-    """A node with all its lives."""
+    """One node, across all restarts of its process."""
 
     def __init__(self, name: str, place: tuple[str, int], folder: pathlib.Path) -> None:
         self.name = name
         self.folder = folder
         self.is_frozen = False
         self.place = place
-        """Address and port for MySQL clients."""
+        """The address and port for MySQL clients."""
         self._process: ServerProcess | None = None
         self._ended: list[str] = []
-        """Logs of earlier lives."""
+        """The logs of the node's earlier runs."""
 
     @property
     def is_running(self) -> bool:
-        """Whether it can answer: it is neither dead nor frozen."""
+        """Whether the node is neither dead nor frozen."""
         return self._process is not None and not self.is_frozen
 
     @property
     def logs(self) -> list[str]:
-        """What it printed in each life."""
+        """The log of each of the node's runs."""
         now = [] if self._process is None else [self._process.last_words(LOG_LINES)]
         return self._ended + now
 
     def start(self, words: Sequence[str]) -> None:
-        """Begin a life, without waiting until it answers."""
+        """Start the process without waiting for it to answer."""
         self._process = ServerProcess(lambda _port: words, lambda _port: True, python_variables())
 
     def require_alive(self) -> None:
-        """Violation when its process has ended by itself; MissingError when it refused to begin."""
+        """Raise Violation if the process has exited unexpectedly, or MissingError if it could not
+        start.
+        """
         code = None if self._process is None else self._process.ended()
         if self._process is None or code is None:
             return
@@ -61,7 +66,7 @@ class Process:
         raise Violation("failover: a node dies", f"{self.name}, with exit code {code}")
 
     def connect(self) -> Any:
-        """A new connection of a client. `pymysql.MySQLError` when there is none to be had."""
+        """Return a new client connection. Raise `pymysql.MySQLError` if that fails."""
         host, port = self.place
         return pymysql.connect(
             host=host,
@@ -69,25 +74,25 @@ class Process:
             user="fuzz",
             connect_timeout=ANSWER_S,
             read_timeout=ANSWER_S,
-            ssl_disabled=True,  # nodes offer none, and the client would read all certificates first
+            ssl_disabled=True,  # nodes have no TLS, and loading certificates is slow
         )
 
     def ask(self, statement: str, *values: str) -> Sequence[tuple[Any, ...]]:
-        """Rows that answer a statement. `pymysql.MySQLError` when it fails."""
+        """Run a statement and return its rows. Raise `pymysql.MySQLError` if it fails."""
         with self.connect() as connection, connection.cursor() as cursor:
             cursor.execute(statement, values or None)
             rows: Sequence[tuple[Any, ...]] = cursor.fetchall()
             return rows
 
     def kill(self) -> None:
-        """End its life at once, by SIGKILL."""
+        """Kill the process with SIGKILL."""
         self._signal(signal.SIGKILL)
         if self._process is not None:
             self._process.ended(DYING_S)
         self.stop()
 
     def stop(self) -> None:
-        """End its life politely, if it has one."""
+        """Stop the process gracefully, if it is running."""
         if self._process is not None:
             self._process.stop()
             self._ended = self.logs
@@ -95,17 +100,17 @@ class Process:
             self.is_frozen = False
 
     def freeze(self) -> None:
-        """Let it stand still, by SIGSTOP."""
+        """Freeze the process with SIGSTOP."""
         self._signal(signal.SIGSTOP)
         self.is_frozen = True
 
     def thaw(self) -> None:
-        """Let it go on."""
+        """Resume the process with SIGCONT."""
         self._signal(signal.SIGCONT)
         self.is_frozen = False
 
     def lose_disk(self) -> None:
-        """Let its next life begin with an empty folder."""
+        """Delete the node's data, so that it restarts with an empty folder."""
         shutil.rmtree(self.folder)
 
     def _signal(self, number: signal.Signals) -> None:

@@ -1,4 +1,7 @@
-"""The scenarios of the suite `failover`: each starts a cluster, and returns figures in a line."""
+"""The scenarios of the suite `failover`.
+
+Each starts a cluster and returns one line of measurements.
+"""
 
 from __future__ import annotations
 
@@ -13,21 +16,27 @@ from fuzzfarm.targets.sqlite_cluster.failover.process import Process
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 AGREE_S: Final = 15.0
-"""Seconds within which all nodes see one another."""
+"""The number of seconds within which all nodes must discover each other."""
 ELECT_S: Final = 20.0
-"""Seconds within which there is a first primary: 15 of grace, and 5 between two looks at it."""
+"""The time limit in seconds for the first election: a grace period of 15, plus 5 between two
+checks.
+"""
 TAKE_OVER_S: Final = 60.0
-"""Seconds within which another node leads: the silence has to be noticed, and most must agree."""
+"""The time limit in seconds for a failover, which includes detecting the failure and winning a
+majority.
+"""
 STEP_DOWN_S: Final = 25.0
-"""Seconds for which a primary may go on without most of the others."""
+"""The number of seconds for which a primary may continue without a majority."""
 WATCH_S: Final = 20.0
-"""Seconds for which nodes are watched that must not lead: after 10 one asks the others twice for
-their vote, and waits 2 for an answer."""
+"""The number of seconds for which nodes that must not become primary are observed.
+
+After 10 seconds, a node asks for votes in two rounds and waits 2 seconds for answers.
+"""
 ROWS: Final = 100
 
 
 def election(cluster: Cluster, _scale: float) -> str:
-    """Nodes find one another, and the one of the lowest name leads."""
+    """Check that the nodes discover each other and elect the node with the lowest name."""
     cluster.start(*cluster.nodes, founds=True)
     _, agreed_s = cluster.within(AGREE_S, cluster.agree, "nodes do not see one another")
     cluster.require_read_only()
@@ -41,7 +50,7 @@ def election(cluster: Cluster, _scale: float) -> str:
 
 
 def rows(cluster: Cluster, scale: float) -> str:
-    """A client writes to the primary, and reads on each node."""
+    """Check that rows written to the primary can be read on every node."""
     _begin(cluster)
     began_s = time.monotonic()
     cluster.write(_rows("row", scale))
@@ -55,7 +64,9 @@ def rows(cluster: Cluster, scale: float) -> str:
 
 
 def failover(cluster: Cluster, scale: float) -> str:
-    """The primary is killed; another one goes on, and the first comes back with an empty disk."""
+    """Kill the primary, check that another node takes over, and restart the old one with an empty
+    disk.
+    """
     old = _begin(cluster)
     cluster.write(_rows("before", scale))
     old.kill()
@@ -80,7 +91,7 @@ def failover(cluster: Cluster, scale: float) -> str:
 
 
 def minority(cluster: Cluster, scale: float) -> str:
-    """Most nodes are killed or frozen; nobody leads the others until they are back."""
+    """Kill or freeze a majority of nodes, and check that there is no primary until they return."""
     leader = _begin(cluster)
     cluster.write(_rows("before", scale / 10))
     dead, *frozen = [node for node in cluster.nodes if node is not leader][:3]
@@ -109,7 +120,8 @@ def minority(cluster: Cluster, scale: float) -> str:
 
 
 def roles(cluster: Cluster, _scale: float) -> str:
-    """The primary stands still until another one leads; each change of a role is in the logs."""
+    """Freeze the primary until another node takes over, and check that each role change is
+    logged."""
     old = _begin(cluster)
     old.freeze()
     leader, _ = _next_leader(cluster)
@@ -128,7 +140,7 @@ def roles(cluster: Cluster, _scale: float) -> str:
 
 
 def _begin(cluster: Cluster) -> Process:
-    """The first primary."""
+    """Start all nodes and return the first primary."""
     cluster.start(*cluster.nodes, founds=True)
     return cluster.within(TAKE_OVER_S, cluster.leader, "there is not one primary")[0]
 
@@ -138,13 +150,13 @@ def _next_leader(cluster: Cluster) -> tuple[Process, float]:
 
 
 def _rows(name: str, scale: float) -> dict[str, str]:
-    """Rows whose texts a careless endpoint would change."""
+    """Return rows whose values would be corrupted by wrong escaping or encoding."""
     count = max(1, round(ROWS * scale))
     return {f"{name} {number}": f'it\'s \\{number}\n"ü" 🐙' for number in range(count)}
 
 
 def _require_doubt(node: Process) -> None:
-    """Violation when a primary says that a row counts which most nodes cannot have."""
+    """Raise Violation if a primary without a majority acknowledges a write."""
     try:
         node.ask("REPLACE INTO rows VALUES ('alone', 'nobody else has this')")
     except pymysql.MySQLError:

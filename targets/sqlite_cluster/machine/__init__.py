@@ -1,4 +1,4 @@
-"""The check `machine`: mishaps of a cluster with one database, none of whose rows may be lost."""
+"""The check `machine`: a simulated cluster loses no committed row under crashes and partitions."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
-    """The state machine for a subject."""
+    """Return the state machine class for a subject."""
     return type("Databases", (Schedules,), {"make": staticmethod(subject.make)})

@@ -1,4 +1,4 @@
-"""A cluster with one database, and what its clients were told."""
+"""A simulated cluster, with a record of each client write and its outcome."""
 
 from __future__ import annotations
 
@@ -12,27 +12,33 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 SETTLED_S: Final = 120.0
-"""Virtual seconds within which there is one primary again, and all nodes have the same rows."""
+"""The virtual seconds within which a healed cluster must have one primary and equal rows on all
+nodes.
+"""
 STEADY_S: Final = 5.0
-"""Virtual seconds for which all is well, before it counts: a primary that had stood still believes
-for a moment that it still leads, while others elect another one."""
+"""The virtual seconds for which the cluster must stay healthy to count as settled.
+
+A resumed primary briefly believes that it still leads while the others elect a new one.
+"""
 ALONE_S: Final = 25.0
-"""Virtual seconds within which a primary stops that is without most of the others."""
+"""The virtual seconds within which a primary without a majority must step down."""
 STEP_S: Final = 0.1
-"""Virtual seconds between two looks where each moment counts."""
+"""The virtual seconds between invariant checks in timing-sensitive phases."""
 NAMES: Final = "abcde"
 
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Wish:
-    """A row that a client wanted, and what it was told: `counts`, `refused`, or nothing yet."""
+    """A client's write and its outcome: `counts` (acknowledged), `refused`, or empty if it is
+    unknown.
+    """
 
     key: str
     told: str = ""
 
 
 class Cluster:
-    """Nodes by their host. `make(host, peers, founds=…)` makes one."""
+    """The simulated hosts and their nodes. `make(host, peers, founds=…)` creates a node."""
 
     def __init__(self, make: Callable[..., Any], count: int, seed: int) -> None:
         self.world = World(seed)
@@ -42,53 +48,55 @@ class Cluster:
         self._make = make
         self._history = History()
         self._alone_s: dict[Host, float] = {}
-        """Node → since when it is without most of the others."""
+        """The time since which each node has been unable to reach a majority."""
         for host in self.hosts:
             self.start(host, founds=True)
 
     @property
     def majority(self) -> int:
-        """Number of nodes that are most of them."""
+        """The number of nodes that form a majority."""
         return len(self.hosts) // 2 + 1
 
     @property
     def primaries(self) -> list[Host]:
-        """Those that take writes just now."""
+        """The running hosts that currently act as primary."""
         return [host for host in self.running if self.nodes[host].role == "primary"]
 
     @property
     def running(self) -> list[Host]:
-        """Those whose program runs."""
+        """The hosts whose node is running."""
         return [host for host in self.hosts if host.is_running]
 
     def start(self, host: Host, *, founds: bool = False) -> None:
-        """Start the next life of a node."""
+        """Start or restart the node on a host."""
         host.kill()
         peers = {other.name: other.address for other in self.hosts}
         self.nodes[host] = host.start(self._make, peers, founds=founds)
 
     def wipe(self, host: Host) -> None:
-        """Start the next life of a node with an empty disk."""
+        """Restart a node with an empty disk."""
         host.kill()
         host.lose_disk()
         self._history.forget(host)
         self.start(host)
 
     def cut_off(self, *alone: Host) -> None:
-        """Let nothing through between some nodes and the others, nor among them."""
+        """Isolate each of the given hosts from all other hosts."""
         others = [host.address for host in self.hosts if host not in alone]
         self.world.network.part(others, *([host.address] for host in alone))
 
     def slow_down(self, delay_s: float) -> None:
-        """Let all that nodes say to one another take so many seconds."""
+        """Delay all traffic between nodes by `delay_s` seconds."""
         for source in self.hosts:
             for target in self.hosts:
                 if source is not target:
                     self.world.network.link(source.address, target.address).delay_s = delay_s
 
     def successor(self, old: Host, within_s: float) -> Host | None:
-        """Let time pass until another node is the primary, and return it; None when there is none
-        within so many virtual seconds."""
+        """Advance time until a host other than `old` is primary, and return it.
+
+        Return None if there is none within `within_s` virtual seconds.
+        """
         end_s = self.world.loop.time() + within_s
         while self.world.loop.time() < end_s:
             for host in self.primaries:
@@ -98,7 +106,7 @@ class Cluster:
         return None
 
     def write(self, host: Host) -> None:
-        """Let a client write a row to a node."""
+        """Start a client's write of a new row to a host, unless the host is dead or paused."""
         if host.is_running and not host.is_paused:
             wish = Wish(f"k{len(self.wishes)}")
             self.wishes.append(wish)
@@ -116,7 +124,7 @@ class Cluster:
             wish.told = "counts"
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
-        """Let time pass, and look after each step."""
+        """Advance virtual time, and check the invariants after each step."""
         while seconds > 0.001:
             step_s = min(seconds, step_s)
             self.world.run(step_s)
@@ -126,7 +134,7 @@ class Cluster:
                 self._look_for_company(host)
 
     def _look_for_company(self, host: Host) -> None:
-        """Violation when a node leads that has been without most of the others for long."""
+        """Raise Violation if a node is still primary after `ALONE_S` seconds without a majority."""
         now_s = self.world.loop.time()
         if (
             host.is_paused
@@ -137,15 +145,18 @@ class Cluster:
             raise Violation("cluster: a primary goes on without most of the others", host.name)
 
     def _meet(self, one: Host, other: Host) -> bool:
-        """Whether another node runs, and gets and answers what this one says."""
+        """Return whether `other` is a different, active host that can exchange messages with
+        `one`."""
         if one is other or not other.is_running or other.is_paused:
             return False
         ways = ((one.address, other.address), (other.address, one.address))
         return not any(self.world.network.way(*way).is_cut for way in ways)
 
     def settle(self) -> None:
-        """Let all mishaps end. Violation when there is not one primary in time, or a row is lost
-        that a client was told to count."""
+        """Undo all injected failures and wait for recovery.
+
+        Raise Violation if there is not exactly one primary in time, or an acknowledged row is lost.
+        """
         self.world.network.heal()
         for host in self.hosts:
             host.resume()

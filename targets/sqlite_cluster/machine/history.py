@@ -1,4 +1,4 @@
-"""What nodes were seen to do, and must not do otherwise later."""
+"""Records the nodes' roles, votes and log entries, and detects later contradictions."""
 
 from __future__ import annotations
 
@@ -10,33 +10,35 @@ from fuzzfarm.targets.toolkit.world.hosts import Host
 
 
 class Node(Protocol):
-    """A node as the machine sees it."""
+    """The parts of a node that the state machine inspects."""
 
     role: str
     database: Database
 
 
 class History:
-    """Roles, votes and entries of all nodes since the cluster began."""
+    """The roles, votes and log entries of all nodes since the cluster started."""
 
     def __init__(self) -> None:
         self._led: dict[int, Host] = {}
-        """Epoch → who was its primary."""
+        """The primary of each epoch."""
         self._voted: dict[tuple[Host, int], str] = {}
-        """Node and epoch → name of the node that got its vote."""
+        """The name of the candidate that each node voted for in each epoch."""
         self._written: dict[tuple[int, int], Entry] = {}
-        """Epoch and number → the entry that a node had there first."""
+        """The first entry seen for each epoch and log index."""
         self._counted: list[Entry] = []
-        """Entries that count, as far as any node has applied them."""
+        """The committed entries, as far as any node has applied them."""
         self._ends: dict[Host, tuple[tuple[int, int], int]] = {}
-        """Node → end of its log, and of what counts of it, when it was last looked at."""
+        """Each node's log end and commit index at the last check."""
 
     def forget(self, host: Host) -> None:
-        """Let a node that has lost its disk vote anew: it cannot know what it has said."""
+        """Forget the votes of a node that has lost its disk, because it cannot remember them
+        either.
+        """
         self._voted = {key: vote for key, vote in self._voted.items() if key[0] is not host}
 
     def look(self, host: Host, node: Node) -> None:
-        """Violation when a node does what does not fit to anything before."""
+        """Raise Violation if the node's state contradicts anything recorded earlier."""
         database, epoch = node.database, node.database.epoch
         if node.role == "primary" and (first := self._led.setdefault(epoch, host)) is not host:
             told = f"{first.name} and {host.name} in epoch {epoch}"
@@ -48,7 +50,9 @@ class History:
         self._look_at_log(host, database)
 
     def _look_at_log(self, host: Host, database: Database) -> None:
-        """Violation when an entry has the place of another one that counts, or of its own epoch."""
+        """Raise Violation if a log entry conflicts with a committed entry, or with one of the same
+        epoch and index.
+        """
         ends = (database.last, database.applied)
         if self._ends.get(host) == ends:
             return

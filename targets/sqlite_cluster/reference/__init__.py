@@ -1,1 +1,2 @@
-"""A node of a cluster whose members have one SQLite database: one writes, the others follow."""
+"""The reference node of a cluster in which one primary replicates an SQLite database to the
+others."""

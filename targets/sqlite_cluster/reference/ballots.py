@@ -1,7 +1,8 @@
-"""Candidacies and votes, as entries of the gossip's store.
+"""Exchanges candidacies and votes as entries in the gossip store.
 
-Each key has one writer, so no clock decides between two values. An entry may be seen late, or again
-after a restart: it names its epoch, and each voter keeps its own vote on disk.
+Each key has a single writer, so conflicts are never resolved by clocks. An entry may arrive late,
+or again after a restart. That is safe because each entry names its epoch, and each voter stores its
+vote on disk.
 """
 
 from __future__ import annotations
@@ -15,24 +16,27 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.gossip.reference import node as gossip
 
 STANDS: Final = "sqlite:stands:{candidate}"
-"""Key of a candidacy: JSON of the epoch, and of the end of the candidate's log."""
+"""The key of a candidacy, whose value is the epoch and the end of the candidate's log as JSON."""
 VOTE: Final = "sqlite:vote:{voter}:{candidate}"
-"""Key of a vote: the epoch in which it was given."""
+"""The key of a vote, whose value is the epoch of that vote."""
 COUNT_S: Final = 3.0
-"""Seconds for which a candidate waits for votes."""
+"""The number of seconds for which a candidate waits for votes."""
 
 
 class Candidacy(NamedTuple):
-    """A node's wish to lead an epoch."""
+    """A node's request to become the primary of an epoch."""
 
     name: str
     epoch: int
     last: tuple[int, int]
-    """Epoch and number of the last entry of its log."""
+    """The epoch and index of the last entry in the candidate's log."""
 
 
 class Ballots:
-    """The elections as node `name` sees them; `decide` says whether it votes for a candidate."""
+    """The election state of the node `name`.
+
+    `decide` returns whether that node votes for a candidate.
+    """
 
     def __init__(
         self,
@@ -44,13 +48,16 @@ class Ballots:
         self._node = node
         self._name = name
         self._seen: dict[str, bytes] = dict.fromkeys(others, b"")
-        """Other node → its last candidacy that was decided on."""
+        """The last candidacy of each other node that has been processed."""
         self._decide = decide
         self._news = asyncio.Event()
         node.subscribe(self._look)
 
     async def wins(self, epoch: int, last: tuple[int, int], enough: int) -> bool:
-        """Stand for an epoch; whether `enough` votes come in time, this node's among them."""
+        """Run for election in an epoch.
+
+        Return whether `enough` votes, including the node's own, arrive in time.
+        """
         key = STANDS.format(candidate=self._name)
         self._node.store.set(key, json.dumps([epoch, *last]).encode())
         self._node.spread()
@@ -67,7 +74,7 @@ class Ballots:
         return 1 + sum(self._node.store.get(key) == b"%d" % epoch for key in keys)
 
     def _look(self) -> None:
-        """Decide on each candidacy that is new."""
+        """Process each new candidacy, and publish a vote if `decide` grants one."""
         self._news.set()
         for name, seen in self._seen.items():
             told = self._node.store.get(STANDS.format(candidate=name))

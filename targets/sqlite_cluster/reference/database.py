@@ -1,4 +1,4 @@
-"""The database of a node: a log of writes in one file, and the rows that come of it."""
+"""A node's database file, which holds the log of writes and the rows that result from it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value);
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Entry:
-    """One write, and the epoch of the primary that took it."""
+    """One write, and the epoch of the primary that accepted it."""
 
     epoch: int
     key: str
@@ -26,37 +26,45 @@ class Entry:
 
 
 class Database:
-    """One file. Entries are numbered from 1; those up to `applied` are rows as well, for good."""
+    """One node's database.
+
+    Log entries are numbered from 1, and those up to `applied` are committed as rows.
+    """
 
     def __init__(self, file: pathlib.Path) -> None:
         self._connection = sqlite3.connect(file, isolation_level=None)
-        self._connection.execute("PRAGMA synchronous = OFF")  # programs die here, machines do not
-        self._connection.execute("PRAGMA journal_mode = WAL")  # no further file for each write
+        # Only processes crash here, not the OS.
+        self._connection.execute("PRAGMA synchronous = OFF")
+        # Avoids a journal file for each write.
+        self._connection.execute("PRAGMA journal_mode = WAL")
         self._connection.executescript(_TABLES)
         found = self._connection.execute("SELECT epoch, key, value FROM log ORDER BY number")
         self.log = [Entry(*row) for row in found]
         self._saved = len(self.log)
-        """Number of entries that the file has."""
+        """The number of log entries that are stored in the file."""
         self.epoch = int(self._fact("epoch", 0))
         self.vote = str(self._fact("vote", ""))
-        """Name of the node that it voted for in this epoch; empty: none."""
+        """The name of the node that this node voted for in the current epoch, or ""."""
         self.applied = int(self._fact("applied", 0))
         self.is_member = bool(self._fact("member", 0))
-        """Whether it has had all that its cluster has: until then it has no vote."""
+        """Whether the node has caught up with its cluster. It may not vote until then."""
 
     @property
     def last(self) -> tuple[int, int]:
-        """Epoch of the last entry, and number of entries: the greater, the more complete."""
+        """The epoch of the last entry and the length of the log.
+
+        A greater pair means a more recent log.
+        """
         return (self.log[-1].epoch if self.log else 0, len(self.log))
 
     def join(self) -> None:
-        """Have a vote from now on."""
+        """Mark the node as a voting member."""
         if not self.is_member:
             self.is_member = True
             self._note("member", 1)
 
     def begin(self, epoch: int, vote: str = "") -> None:
-        """Enter an epoch, and vote in it; what was said survives the program."""
+        """Set the current epoch and vote, and store them so that they survive a restart."""
         self.epoch, self.vote = epoch, vote
         if faults.on("forgets-its-epoch"):
             return
@@ -64,16 +72,16 @@ class Database:
         self._note("vote", vote)
 
     def append(self, entries: list[Entry]) -> None:
-        """Write entries behind the last one."""
+        """Append entries to the log."""
         is_late = faults.on("answers-before-it-writes")
         if is_late:
-            self._save()  # those before them
+            self._save()  # saves only the earlier entries
         self.log += entries
         if not is_late:
             self._save()
 
     def _save(self) -> None:
-        """Write to the file what it lacks of the log."""
+        """Write the unsaved log entries to the file."""
         new = enumerate(self.log[self._saved :], self._saved + 1)
         self._connection.executemany(
             "INSERT INTO log VALUES (?, ?, ?, ?)",
@@ -82,13 +90,13 @@ class Database:
         self._saved = len(self.log)
 
     def cut(self, count: int) -> None:
-        """Keep only so many entries; the others were never confirmed."""
+        """Truncate the log to `count` entries. The removed entries were never committed."""
         del self.log[count:]
         self._saved = min(self._saved, count)
         self._connection.execute("DELETE FROM log WHERE number > ?", (count,))
 
     def apply(self, count: int) -> None:
-        """Make rows of the entries up to this number."""
+        """Apply the log entries up to index `count` to the table `rows`."""
         count = min(count, len(self.log))
         if count <= self.applied:
             return
@@ -103,11 +111,11 @@ class Database:
         self._connection.execute("COMMIT")
 
     def rows(self) -> dict[str, str]:
-        """Key → value, as the file has them."""
+        """Return the committed rows as a dict."""
         return dict(self._connection.execute("SELECT key, value FROM rows ORDER BY key"))
 
     def close(self) -> None:
-        """Let go of the file."""
+        """Close the database connection."""
         self._connection.close()
 
     def _fact(self, name: str, usual: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Bugs that can be planted in the reference node, by name."""
+"""The bugs that can be injected into the reference node, by name."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fuzzfarm.targets.toolkit.kinds import Fault
 
 FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
     {
-        # Who leads
+        # Leadership
         "leads-a-minority": Fault("a primary that is cut off from most others goes on"),
         "needs-no-votes": Fault("who sees no primary becomes one, without asking"),
         "counts-whom-it-sees": Fault("a node that has not met the others yet elects itself"),
@@ -18,7 +18,7 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "takes-its-role-back": Fault("a primary that was away leads again, beside the new one"),
         "stops-too-late": Fault("an old primary enters the epoch of the new one, and still leads"),
         "obeys-old-primaries": Fault("a replica takes entries of a primary that was replaced"),
-        # Who votes
+        # Voting
         "votes-twice": Fault("a node votes for all who ask it in one epoch"),
         "forgets-its-epoch": Fault("a node that was restarted votes in an epoch that is over"),
         "votes-for-anybody": Fault("a node votes for one that lacks rows which it has itself"),
@@ -26,7 +26,7 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "joins-too-early": Fault(
             "a node that has lost its disk votes before it has all rows again"
         ),
-        # Which rows count
+        # Replication and commits
         "acknowledges-early": Fault("a write counts before most others have it"),
         "answers-before-it-writes": Fault("a node says that it has a row before its disk does"),
         "counts-earlier-epochs": Fault("a row counts that a primary to come may still replace"),

@@ -1,8 +1,8 @@
-"""The program of a node: it follows the primary, or becomes it when most others agree.
+"""The reference node, which follows the primary or becomes primary by a majority vote.
 
-Who is there is known by gossip; candidacies, votes and the primary's claim are in its store.
-Each primary has an epoch, for which most nodes voted; a node that has heard of a later epoch takes
-nothing of an earlier one. A write counts once most nodes have it on disk.
+Gossip tracks membership, and its store carries the candidacies, the votes and the primary's claim.
+Each primary is elected for one epoch, like a term in Raft. A node that knows of a later epoch
+rejects messages from earlier ones. A write is committed once a majority of nodes has it on disk.
 """
 
 from __future__ import annotations
@@ -21,39 +21,42 @@ from fuzzfarm.targets.toolkit import faults
 
 PORT: Final = 5001
 CLAIM: Final = "sqlite:primary"
-"""Key under which the primary tells who it is: `NAME|ADDRESS|EPOCH`."""
+"""The gossip key under which the primary publishes `NAME|ADDRESS|EPOCH`."""
 TICK_S: Final = 1.0
 PATIENCE_S: Final = 10.0
-"""Seconds for which a primary may be silent, or without most of the others."""
+"""The number of seconds for which a primary may be silent, or continue without a majority."""
 ANSWER_S: Final = 2.0
-"""Seconds for which an answer of another node is waited for."""
+"""The timeout in seconds for a request to another node."""
 WRITE_S: Final = 8.0
-"""Seconds for which a client waits until its write counts."""
+"""The number of seconds for which a client's write waits to be committed."""
 AT_ONCE: Final = 200
-"""Entries that are sent together."""
+"""The maximum number of log entries in one request."""
 MOST_BYTES: Final = 16 << 20
-"""Size of the longest line between nodes: that many entries have to fit."""
+"""The maximum size of a line between nodes, which must hold `AT_ONCE` entries."""
 
 
 class Refused(Exception):
-    """This node takes no writes: it is not the primary."""
+    """The node rejected a write because it is not the primary."""
 
 
 class Unknown(Exception):
-    """Nobody knows whether the write will count."""
+    """The write timed out, and may or may not be committed later."""
 
 
 class Machine(gossip.Machine, Protocol):
-    """Machine with a disk."""
+    """A host that has a disk."""
 
     @property
     def folder(self) -> Any:
-        """Folder that outlives programs."""
+        """A folder that survives restarts of the node."""
 
 
 class Node:
-    """One of `peers`, the name and address of each node; `founds` when the cluster begins with
-    it."""
+    """One node of a cluster.
+
+    `peers` maps every node's name to its address, and `founds` is true for the initial members of a
+    new cluster.
+    """
 
     def __init__(self, host: Machine, peers: Mapping[str, str], *, founds: bool = False) -> None:
         others = {name: address for name, address in peers.items() if name != host.name}
@@ -64,29 +67,32 @@ class Node:
         self._others = others
         self._ballots = Ballots(self.gossip, host.name, others, self._vote)
         self._heard_s = -math.inf
-        """When the primary was heard last."""
+        """The time of the last message from the primary."""
         self._waits_s = host.monotonic()
-        """Since when it waits for one; whoever votes or stands begins anew."""
+        """The start of the election timeout, which restarts when the node votes or runs for
+        election.
+        """
         self._next: dict[str, int] = {}
-        """Node → number of entries that it seems to have, if this one is the primary."""
+        """On the primary, the estimated log length of each replica."""
         self._has: dict[str, int] = {}
-        """Node → number of entries that it surely has."""
+        """On the primary, the confirmed log length of each replica."""
         self._acked_s: dict[str, float] = {}
         self._busy: set[str] = set()
         self._waiting: list[tuple[int, int, asyncio.Future[None]]] = []
-        """Writes that do not count yet: number, epoch, and who waits."""
+        """The uncommitted writes, each with its log index, its epoch and the future that awaits
+        it."""
         if founds or faults.on("votes-without-rows"):
             self.database.join()
 
     @property
     def _majority(self) -> int:
-        """Number of nodes that are most of them."""
+        """The number of nodes that form a majority."""
         if faults.on("counts-whom-it-sees"):
             return sum(self.gossip.members().values()) // 2 + 1
         return (len(self._others) + 1) // 2 + 1
 
     async def run(self) -> None:
-        """Follow or lead until it is cancelled."""
+        """Run the node until the task is cancelled."""
         members = asyncio.create_task(self.gossip.run())
         server = await asyncio.start_server(self._serve, self._host.address, PORT, limit=MOST_BYTES)
         if faults.on("takes-its-role-back") and self.database.vote == self._host.name:
@@ -102,8 +108,11 @@ class Node:
             self.database.close()
 
     async def write(self, key: str, value: str) -> None:
-        """Write a row. Refused when this is not the primary; Unknown when nobody can tell in time
-        whether most nodes have it."""
+        """Write a row and wait until it is committed.
+
+        Raise Refused if this node is not the primary, and Unknown if no majority confirms the write
+        in time.
+        """
         if self.role != "primary" and not faults.on("replicas-take-writes"):
             raise Refused(self.role)
         self.database.append([Entry(self.database.epoch, key, value)])
@@ -119,7 +128,7 @@ class Node:
         except TimeoutError:
             raise Unknown(key) from None
 
-    # To lead
+    # Elections and the primary's role
 
     async def _tick(self) -> None:
         now_s = self._host.monotonic()
@@ -137,13 +146,17 @@ class Node:
             await self._stand()
 
     def _turn(self) -> int:
-        """Number of nodes that are there and come before this one when there is no primary."""
+        """Return this node's rank by name among the live nodes, which staggers the election
+        timeouts.
+        """
         there = [name for name, is_there in self.gossip.members().items() if is_there]
         return sorted(there).index(self._host.name)
 
     async def _stand(self) -> None:
-        """Stand for the next epoch, once most nodes have said that they would vote for it: an
-        epoch that nobody wants must not begin."""
+        """Run for election in the next epoch if a pre-vote succeeds.
+
+        The pre-vote keeps a node that cannot win from starting a new epoch.
+        """
         database, epoch = self.database, self.database.epoch + 1
         enough = 1 if faults.on("needs-no-votes") else self._majority
         self._waits_s = self._host.monotonic()
@@ -156,21 +169,24 @@ class Node:
             self._lead()
 
     def _lead(self) -> None:
-        """Begin as the primary of this epoch."""
+        """Become the primary of the current epoch."""
         database = self.database
         self._next = dict.fromkeys(self._others, len(database.log))
         self._has = dict.fromkeys(self._others, 0)
         self._acked_s = dict.fromkeys(self._others, self._host.monotonic())
         self._take("primary")
         if not faults.on("counts-earlier-epochs"):
-            # With an entry of this epoch, what came before counts as well.
+            # Committing an entry of this epoch also commits all earlier entries.
             database.append([Entry(database.epoch, "", "")])
         for name in self._others:
             self._feed(name)
 
     async def _is_wanted(self, epoch: int, enough: int) -> bool:
-        """Whether `enough` nodes would vote for this one. They are asked on the way that rows
-        take: gossip also reaches those that a primary could not feed."""
+        """Return whether `enough` nodes would vote for this node.
+
+        The pre-vote uses the replication connections, because gossip also reaches nodes that a
+        primary could not replicate to.
+        """
         question = {"kind": "trial", "epoch": epoch, "last": self.database.last}
         asked = [asyncio.create_task(self._ask(name, question)) for name in self._others]
         try:
@@ -185,13 +201,14 @@ class Node:
         return votes >= enough
 
     def _take(self, role: str) -> None:
-        """Stop the old role before the new one starts."""
+        """Switch to `role` and restart the election timeout, unless the node already has that
+        role."""
         if role != self.role:
             self.role = role
             self._waits_s = self._host.monotonic()
 
     def _feed(self, name: str) -> None:
-        """Send a replica what it does not have, unless that is under way."""
+        """Start sending a replica the entries that it lacks, unless that is already in progress."""
         if name not in self._busy:
             self._busy.add(name)
             asyncio.create_task(self._send(name))  # noqa: RUF006 - it is in `_busy` until it ends
@@ -223,8 +240,11 @@ class Node:
             self._busy.discard(name)
 
     def _count(self) -> None:
-        """Apply what most nodes have, once something of this epoch is among it: entries of earlier
-        ones might still be replaced."""
+        """Commit the entries that a majority has, provided that the last of them is from this
+        epoch.
+
+        Entries from earlier epochs alone could still be overwritten.
+        """
         database = self.database
         have = sorted([len(database.log), *self._has.values()], reverse=True)
         most = have[self._majority - 1]
@@ -237,7 +257,7 @@ class Node:
                 if not counts.done() and database.log[number - 1].epoch == epoch:
                     counts.set_result(None)
 
-    # To follow
+    # Requests between nodes and the replica's role
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(OSError, ValueError):
@@ -250,7 +270,10 @@ class Node:
                 await writer.drain()
 
     async def _ask(self, name: str, question: Mapping[str, Any]) -> Any:
-        """The answer of another node; None when there is none, or it knows of a later epoch."""
+        """Send a request to a node and return its answer.
+
+        Return None if there is no answer or the node has a later epoch.
+        """
         try:
             async with asyncio.timeout(ANSWER_S):
                 reader, writer = await asyncio.open_connection(
@@ -267,25 +290,28 @@ class Node:
         return answer
 
     def _enter(self, epoch: int) -> None:
-        """A later epoch has begun: whoever led does so no more."""
+        """Move to a later epoch, and step down if this node is the primary."""
         self.database.begin(epoch)
         if not faults.on("stops-too-late"):
             self._take("replica")
 
     def _could_follow(self, last: tuple[int, ...]) -> bool:
-        """Whether this node has a vote for one whose log ends so."""
+        """Return whether this node may vote for a candidate whose log ends at `last`."""
         is_complete = last >= self.database.last or faults.on("votes-for-anybody")
         return self.database.is_member and is_complete
 
     def _try(self, question: Mapping[str, Any]) -> dict[str, Any]:
-        """The answer to one who asks whether this node would vote for it."""
+        """Return the answer to a pre-vote request."""
         led = self.role == "primary" or self._host.monotonic() - self._heard_s < PATIENCE_S / 2
         is_later = question["epoch"] > self.database.epoch
         ok = is_later and not led and self._could_follow(tuple(question["last"]))
         return {"epoch": self.database.epoch, "ok": ok}
 
     def _vote(self, candidacy: Candidacy) -> bool:
-        """Whether this node votes for a candidate; a vote is on disk before it is told."""
+        """Return whether this node votes for a candidate.
+
+        A vote is stored on disk before it is published.
+        """
         database = self.database
         if database.is_member and candidacy.epoch > database.epoch:
             self._enter(candidacy.epoch)
@@ -303,7 +329,7 @@ class Node:
         if question["epoch"] > database.epoch:
             self._enter(question["epoch"])
         if not database.vote:
-            database.begin(database.epoch, question["from"])  # a vote for another is too late
+            database.begin(database.epoch, question["from"])  # rules out a vote for a competitor
         self._take("replica")
         self._heard_s = self._waits_s = self._host.monotonic()
         fits = known <= len(database.log) and (
@@ -328,5 +354,5 @@ class Node:
 
 
 def _agrees(asked: asyncio.Task[Any]) -> bool:
-    """Whether a node has answered, and said yes."""
+    """Return whether a pre-vote request has been answered with yes."""
     return asked.done() and asked.result() is not None and bool(asked.result()["ok"])
