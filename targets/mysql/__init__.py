@@ -11,7 +11,7 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.mysql.clients:reference",
-            summary="the farm's own client: packets, handshake, results, prepared statements",
+            summary="the built-in client: packets, handshake, results and prepared statements",
             instrument=(
                 "fuzzfarm.targets.mysql.reference",
                 "fuzzfarm.targets.mysql.literals.reference",
@@ -20,14 +20,14 @@ TARGET = Target(
         ),
         "pymysql": Subject(
             adapter="fuzzfarm.targets.mysql.clients:pymysql",
-            summary="PyMySQL on a socket in memory",
+            summary="PyMySQL on an in-memory socket",
             package="PyMySQL",
             instrument=("pymysql",),
             requires=("PyMySQL>=0.9",),
         ),
         "mysql-connector-python": Subject(
             adapter="fuzzfarm.targets.mysql.connector:mysql_connector",
-            summary="mysql-connector-python, the implementation in Python, on a socket in memory",
+            summary="mysql-connector-python (pure Python) on an in-memory socket",
             package="mysql-connector-python",
             instrument=(
                 "mysql.connector.protocol",
@@ -41,7 +41,7 @@ TARGET = Target(
         ),
         "aiomysql": Subject(
             adapter="fuzzfarm.targets.mysql.async_clients:aiomysql",
-            summary="aiomysql on an event loop in memory",
+            summary="aiomysql on an in-memory event loop",
             package="aiomysql",
             instrument=("aiomysql", "pymysql"),
             requires=("aiomysql>=0.0.21",),
@@ -49,7 +49,7 @@ TARGET = Target(
         ),
         "asyncmy": Subject(
             adapter="fuzzfarm.targets.mysql.async_clients:asyncmy",
-            summary="asyncmy, compiled, on an event loop in memory; the reference guides",
+            summary="asyncmy (compiled) in memory, guided by the coverage of the reference",
             package="asyncmy",
             # Compiled code gives no coverage, so the reference also parses each input (`guide`).
             instrument=("fuzzfarm.targets.mysql.reference",),
@@ -57,7 +57,7 @@ TARGET = Target(
         ),
         "mysql-mimic": Subject(
             adapter="fuzzfarm.targets.mysql.mimic.server:mysql_mimic",
-            summary="mysql-mimic, a server, on a stream in memory",
+            summary="the mysql-mimic server on an in-memory stream",
             package="mysql-mimic",
             instrument=("mysql_mimic",),
             requires=("mysql-mimic>=2",),
@@ -74,7 +74,7 @@ TARGET = Target(
         ),
         "mysql-replication": Subject(
             adapter="fuzzfarm.targets.mysql.binlog.replication:mysql_replication",
-            summary="python-mysql-replication: its classes for events of the binary log",
+            summary="the binary log event parser of python-mysql-replication",
             package="mysql-replication",
             instrument=("pymysqlreplication",),
             requires=("mysql-replication>=0.24",),
@@ -86,7 +86,7 @@ TARGET = Target(
         ),
         "sqlparse": Subject(
             adapter="fuzzfarm.targets.mysql.clients:sqlparse",
-            summary="the kind of a statement as sqlparse names it",
+            summary="the statement type that sqlparse reports",
             package="sqlparse",
             instrument=("sqlparse",),
             requires=("sqlparse>=0.4",),
@@ -95,26 +95,26 @@ TARGET = Target(
     checks={
         "packets": Fuzz(
             check="fuzzfarm.targets.mysql.packets:check",
-            summary="only documented errors, no hang, memory by the bytes received",
+            summary="a client raises only documented errors, never hangs, and uses bounded memory",
             grammar=GRAMMAR,
             subjects=CLIENTS,
         ),
         "split": Fuzz(
             check="fuzzfarm.targets.mysql.split:check",
-            summary="however the stream is cut, the conversation is the same",
+            summary="a client behaves the same however the server's bytes are split",
             grammar=GRAMMAR,
             subjects=CLIENTS,
         ),
         "roundtrip": Fuzz(
             check="fuzzfarm.targets.mysql.roundtrip:check",
-            summary="client and server understand each other, values and commands, both protocols",
+            summary="a client decodes values and encodes commands correctly in both protocols",
             grammar=GRAMMAR,
             subjects=CLIENTS,
             weight=2.0,
         ),
         "escape": Fuzz(
             check="fuzzfarm.targets.mysql.escape:check",
-            summary="each parameter becomes one SQL literal of its value, in any charset and mode",
+            summary="each parameter becomes one SQL literal with its value in any charset and mode",
             grammar="fuzzfarm.targets.mysql.literals.grammar:GRAMMAR",
             subjects=CLIENTS,
             seeds="parameters",
@@ -125,7 +125,7 @@ TARGET = Target(
         ),
         "rogue": Fuzz(
             check="fuzzfarm.targets.mysql.rogue:check",
-            summary="a scripted server gets no file, no password in clear, and confuses no answers",
+            summary="a hostile server cannot obtain files or the password, or mix up answers",
             grammar="fuzzfarm.targets.mysql.memory.grammar:GRAMMAR",
             subjects=CLIENTS,
             seeds="rogue",
@@ -136,7 +136,7 @@ TARGET = Target(
         ),
         "commands": Fuzz(
             check="fuzzfarm.targets.mysql.commands:check",
-            summary="a server answers each command once, with its session's values, however cut",
+            summary="a server answers each command once and correctly, however it is split",
             grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
             subjects=("mysql-mimic",),
             seeds="commands",
@@ -146,7 +146,7 @@ TARGET = Target(
         ),
         "session": Fuzz(
             check="fuzzfarm.targets.mysql.session:check",
-            summary="a server's session remembers what was set and answers what servers know",
+            summary="a server keeps session state and answers built-in queries correctly",
             grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
             subjects=("mysql-mimic",),
             seeds="session",
@@ -155,7 +155,7 @@ TARGET = Target(
         ),
         "gtids": Fuzz(
             check="fuzzfarm.targets.mysql.gtids:check",
-            summary="sets of global transaction numbers are what sets are, in text and bytes",
+            summary="GTID sets obey set arithmetic and survive text and binary encoding",
             grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
             subjects=("mysql-replication", "asyncmy"),
             seeds="gtids",
@@ -165,7 +165,7 @@ TARGET = Target(
         ),
         "events": Fuzz(
             check="fuzzfarm.targets.mysql.events:check",
-            summary="events of the binary log are read with the values that they were built with",
+            summary="binary log events are decoded to the values that they were built from",
             grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
             subjects=("mysql-replication",),
             seeds="events",
@@ -174,7 +174,7 @@ TARGET = Target(
         ),
         "classify": Fuzz(
             check="fuzzfarm.targets.mysql.classify:check",
-            summary="read, write, begin or end: as the contract says, and as sqlparse says",
+            summary="a statement is correctly classified as read, write, begin or end",
             grammar="fuzzfarm.targets.mysql.statements:GRAMMAR",
             subjects=("reference", "sqlparse"),
             seeds="statements",
@@ -185,48 +185,55 @@ TARGET = Target(
     },
     faults={
         "claimed-length": Fault(
-            "memory for a packet is taken by its claimed length, before its bytes arrive",
+            "memory is allocated for a packet's claimed length before its bytes arrive",
             checks=("packets",),
         ),
-        "greeting-cut": Fault(
-            "a greeting without its last fixed bytes is read past its end", checks=("packets",)
-        ),
+        "greeting-cut": Fault("a truncated greeting is read past its end", checks=("packets",)),
         "short-statement": Fault(
-            "the number of a statement is read from less than five bytes", checks=("packets",)
+            "a statement ID is read from a payload of fewer than five bytes", checks=("packets",)
         ),
-        "three-byte-length": Fault("lengths of three bytes lose the third", checks=("packets",)),
+        "three-byte-length": Fault("a three-byte length loses its last byte", checks=("packets",)),
         "length-251": Fault("251 is written as one byte, which means NULL", checks=("packets",)),
-        "torn-header": Fault("a header that comes in two pieces is dropped", checks=("split",)),
+        "torn-header": Fault("a header that arrives in two chunks is dropped", checks=("split",)),
         "continuation": Fault(
-            "a packet of 2^24-1 bytes is taken for a whole one", checks=("roundtrip",)
+            "a packet of 2^24-1 bytes is not joined with its continuation", checks=("roundtrip",)
         ),
         "first-eof": Fault("a result ends at the first EOF packet", checks=("roundtrip",)),
-        "one-result": Fault("further results are left on the wire", checks=("roundtrip",)),
+        "one-result": Fault("only the first result of a reply is read", checks=("roundtrip",)),
         "end-of-rows": Fault(
             "a row that begins with 0xFE ends the rows, whatever its length", checks=("roundtrip",)
         ),
         "null-bits": Fault(
-            "NULL bits of binary rows are read two too early", checks=("roundtrip",)
+            "the NULL bitmap of a binary row is read without its two-bit offset",
+            checks=("roundtrip",),
         ),
         "error-state": Fault(
-            "an error without a state loses the start of its text", checks=("roundtrip",)
+            "an error without an SQL state loses the start of its message", checks=("roundtrip",)
         ),
         "sequence-255": Fault("the sequence number does not wrap at 256", checks=("packets",)),
-        "escape-dict-in-list": Fault("a dict in a list is written as its text", ("escape",)),
-        "escape-wide-charset": Fault("the second byte of a character is a quote", ("escape",)),
-        "escape-mode-ignored": Fault("NO_BACKSLASH_ESCAPES is not heeded", ("escape",)),
-        "escape-raw-bytes": Fault("bytes are quoted in the connection's charset", ("escape",)),
-        "escape-negative-time": Fault("a negative time is complemented by parts", ("escape",)),
+        "escape-dict-in-list": Fault("a dict in a list is written unescaped", ("escape",)),
+        "escape-wide-charset": Fault(
+            "escaping ignores multibyte characters that contain a backslash byte", ("escape",)
+        ),
+        "escape-mode-ignored": Fault("NO_BACKSLASH_ESCAPES is ignored", ("escape",)),
+        "escape-raw-bytes": Fault(
+            "bytes are written as a quoted string instead of in hex", ("escape",)
+        ),
+        "escape-negative-time": Fault(
+            "a negative timedelta is written with the wrong value", ("escape",)
+        ),
         "escape-batch-loses-row": Fault(
-            "executemany drops the row that does not fit any more", ("escape",)
+            "executemany drops the row that overflows a statement", ("escape",)
         ),
-        "escape-procedure": Fault("the name of a procedure is not quoted", ("escape",)),
-        "rogue-infile": Fault("any file that the server asks for is sent", ("rogue",)),
-        "rogue-clear-password": Fault("the password is sent in clear when asked for", ("rogue",)),
+        "escape-procedure": Fault("backticks in a procedure name are not escaped", ("escape",)),
+        "rogue-infile": Fault("any file that the server requests is sent", ("rogue",)),
+        "rogue-clear-password": Fault("the password is sent in clear text on request", ("rogue",)),
         "rogue-stale-answer": Fault(
-            "further results are left, and taken for the next answer", ("rogue",)
+            "unread results are returned as the answer to the next query", ("rogue",)
         ),
-        "first-word": Fault("only blanks end the first word of a statement", checks=("classify",)),
-        "lock-case": Fault("a lock in small letters is overlooked", checks=("classify",)),
+        "first-word": Fault(
+            "only a space ends the first word of a statement", checks=("classify",)
+        ),
+        "lock-case": Fault("a locking clause in lower case is missed", checks=("classify",)),
     },
 )

@@ -24,4 +24,10 @@ def check(data: bytes, subject: Implementation) -> None:
         expected = "read" if data[:6].lower() == b"select" else "write"
     found = subject.classify(data)
     if found != expected:
-        raise Violation(f"classify: {expected} taken for {found or 'nothing'}", repr(data[:80]))
+        raise Violation(
+            f"classify: a {expected} statement is misclassified",
+            repr(data[:80]),
+            expected=expected,
+            actual=found,
+            key=f"classify: {expected} taken for {found or 'nothing'}",
+        )

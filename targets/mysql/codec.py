@@ -24,7 +24,14 @@ def require(data: bytes) -> None:
 def _statement(payload: bytes) -> None:
     expected = None if len(payload) < 5 else _number(payload[1:5], "little")
     if packets.parse_stmt_id(payload) != expected:
-        raise Violation("packets: number of a statement", f"in {payload[:8]!r}")
+        found = packets.parse_stmt_id(payload)
+        raise Violation(
+            "packets: a statement ID is read incorrectly",
+            f"in {payload[:8]!r}",
+            expected=expected,
+            actual=found,
+            key="packets: number of a statement",
+        )
 
 
 def _integer(payload: bytes) -> None:
@@ -36,15 +43,33 @@ def _integer(payload: bytes) -> None:
         expected = _number(payload[1 : 1 + width], "little"), 1 + width
     found = packets.read_integer(payload, 0)
     if found != expected:
-        raise Violation("packets: length-encoded integer", f"in {payload[:10]!r}: {found}")
+        raise Violation(
+            "packets: a length-encoded integer is read incorrectly",
+            f"value and end in {payload[:10]!r}",
+            expected=expected,
+            actual=found,
+            key="packets: length-encoded integer",
+        )
     if found is not None:
         written = packets.write_integer(found[0])
         if packets.read_integer(written, 0) != (found[0], len(written)):
-            raise Violation("packets: length-encoded integer as written", f"{found[0]}")
+            raise Violation(
+                "packets: a length-encoded integer does not survive writing and reading",
+                f"it is written as {written!r}",
+                expected=(found[0], len(written)),
+                actual=packets.read_integer(written, 0),
+                key="packets: length-encoded integer as written",
+            )
 
 
 def _error_text(payload: bytes) -> None:
     short = len(payload) < 9
     expected = "(empty error)" if short else payload[9:].decode("utf-8", "replace")
     if packets.error_text(payload) != expected:
-        raise Violation("packets: text of an error", f"in {payload[:12]!r}")
+        raise Violation(
+            "packets: the message of an error is read incorrectly",
+            f"in {payload[:12]!r}",
+            expected=expected,
+            actual=packets.error_text(payload),
+            key="packets: text of an error",
+        )

@@ -18,6 +18,7 @@ from fuzzfarm.targets.mysql.memory.polite import Packets
 from fuzzfarm.targets.mysql.mimic.server import Heard, Rows, Server
 from fuzzfarm.targets.mysql.mimic.talks import DEPRECATE_EOF, Talk, Turn, draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, read_length, text_means
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CUTS: Final = (1, 2, 3, 4, 5, 7, 16, 64, 1000)
@@ -34,14 +35,21 @@ def check(data: bytes, subject: Server) -> None:
     headers = choices.chance(0.3)
     talk = draw_talk(choices)
     answers: list[Rows | None] = [turn.rows for turn in talk.turns if turn.statement is not None]
+    note("commands", lambda: [turn.name for turn in talk.turns])
+    note("sent", talk.packets)
+    note("rows from the session", answers)
     whole = subject.serve((b"".join(talk.packets()),), answers)
+    note("reply", lambda: _without_salt(whole.sent))
     _require_answers(talk, whole)
+    note("sent again in chunks of", size)
     pieces = subject.serve(list(_cut(talk.packets(), size, headers=headers)), answers)
     if _without_salt(pieces.sent) != _without_salt(whole.sent) or pieces.queries != whole.queries:
         where = "a header" if headers else "a payload"
         raise Violation(
             f"commands: the answers differ when the stream is cut within {where}",
-            f"{size}: {pieces.sent[-200:]!r}, in one piece {whole.sent[-200:]!r}",
+            "the output without splitting is expected",
+            expected=whole.sent[-200:],
+            actual=pieces.sent[-200:],
         )
 
 
@@ -65,7 +73,11 @@ def _without_salt(sent: bytes) -> bytes:
 def _require_answers(talk: Talk, heard: Heard) -> None:
     packets = Packets().feed(heard.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
-        raise Violation("commands: a login is refused", repr(heard.sent[-200:]))
+        raise Violation(
+            "commands: a valid login is rejected",
+            repr(heard.sent[-200:]),
+            key="commands: a login is refused",
+        )
     replies = Replies(packets[2:], eof=not talk.flags & DEPRECATE_EOF)
     queries = iter(heard.queries)
     kinds: list[int] = []
@@ -92,7 +104,12 @@ def _require_statement(turn: Turn, query: str | None) -> None:
         raise Violation(f"commands: {turn.name}: the statement does not reach the session")
     if not turn.parameters:
         if query != turn.statement:
-            raise Violation(f"commands: {turn.name}: another statement", f"{query!r:.200}")
+            raise Violation(
+                f"commands: {turn.name}: the session receives a changed statement",
+                expected=turn.statement,
+                actual=query,
+                key=f"commands: {turn.name}: another statement",
+            )
         return
     data = query.encode("utf-8", "surrogatepass")
     at = len("SELECT ")
@@ -108,7 +125,10 @@ def _require_statement(turn: Turn, query: str | None) -> None:
             raise Wrong(kind_of(value), "is not one literal")
     except Wrong as wrong:
         raise Violation(
-            f"commands: a parameter, {wrong.place}, {wrong.what}", f"{data!r:.300}"
+            f"commands: a parameter of type {wrong.summary}",
+            f"{data!r:.300}",
+            **wrong.values,
+            key=f"commands: a parameter, {wrong.place}, {wrong.what}",
         ) from None
 
 
@@ -135,14 +155,18 @@ def _require_reply(turn: Turn, replies: Replies, kinds: list[int]) -> None:
                 _require_rows(turn, replies.rows(binary=turn.binary))
     except (IndexError, KeyError, struct.error, ValueError) as error:
         raise Violation(
-            f"commands: {turn.name}: an answer that is cut or wrong", f"{error}"
+            f"commands: {turn.name}: the reply is truncated or malformed",
+            f"{error}",
+            key=f"commands: {turn.name}: an answer that is cut or wrong",
         ) from None
 
 
 def _require_rows(turn: Turn, found: list[list[object]]) -> None:
     wanted = turn.rows or ()
     if len(found) != len(wanted):
-        raise Violation(f"commands: {turn.name}: wrong number of rows", f"{len(found)}")
+        raise Violation(
+            f"commands: {turn.name}: wrong number of rows", expected=len(wanted), actual=len(found)
+        )
     for row, values in zip(found, wanted, strict=True):
         for cell, value in zip(row, values, strict=True):
             if turn.binary:
@@ -153,8 +177,10 @@ def _require_rows(turn: Turn, found: list[list[object]]) -> None:
             if not means:
                 protocol = "binary" if turn.binary else "text"
                 raise Violation(
-                    f"commands: {kind_of(value)} in a {protocol} row has another value",
-                    f"{cell!r:.200}, sent {value!r:.200}",
+                    f"commands: {kind_of(value)} in a {protocol} row has the wrong value",
+                    expected=value,
+                    actual=cell,
+                    key=f"commands: {kind_of(value)} in a {protocol} row has another value",
                 )
 
 
@@ -167,10 +193,12 @@ class Replies:
 
     def _take(self, expected: int | None = None) -> bytes:
         if not self.left:
-            raise Violation("commands: an answer does not come")
+            raise Violation("commands: a reply is missing", key="commands: an answer does not come")
         sequence, payload = self.left.pop(0)
         if expected is not None and sequence != expected & 0xFF:
-            raise Violation("commands: a wrong sequence number", f"{sequence}, not {expected}")
+            raise Violation(
+                "commands: a wrong sequence number", expected=expected & 0xFF, actual=sequence
+            )
         return payload
 
     def error_code(self) -> int:
@@ -199,7 +227,12 @@ class Replies:
         """Consume the reply to a prepare command, which must announce `count` parameters."""
         head = self._take(1)
         if head[:1] != b"\0" or int.from_bytes(head[7:9], "little") != count:
-            raise Violation("commands: prepare counts its parameters wrongly", repr(head[:100]))
+            raise Violation(
+                "commands: prepare counts its parameters wrongly",
+                repr(head[:100]),
+                expected=count,
+                actual=int.from_bytes(head[7:9], "little"),
+            )
         for number in range(count):
             self._take(2 + number)
         # Some servers end the definitions with EOF even though the client asked for no EOF packets.
@@ -213,7 +246,11 @@ class Replies:
         """
         head = self._take(1)
         if head[:1] == b"\xff":
-            raise Violation("commands: an error in the place of rows", repr(head[:200]))
+            raise Violation(
+                "commands: the server sends an error instead of rows",
+                repr(head[:200]),
+                key="commands: an error in the place of rows",
+            )
         width, _ = read_length(head, 0)
         kinds = [_kind(self._take(2 + number)) for number in range(width)]
         if self._eof or ends:
@@ -239,7 +276,10 @@ class Replies:
             rows.append(_binary_row(kinds, data))
         status = data[3:5] if self._eof else data[read_length(data, read_length(data, 1)[1])[1] :]
         if last and not int.from_bytes(status[:2], "little") & LAST_ROW_SENT:
-            raise Violation("commands: fetch: the last row is not called the last")
+            raise Violation(
+                "commands: fetch: the last rows lack the LAST_ROW_SENT flag",
+                key="commands: fetch: the last row is not called the last",
+            )
         return rows
 
     def rows(self, *, binary: bool) -> list[list[object]]:
@@ -254,7 +294,11 @@ class Replies:
             if data[:1] == b"\xfe" and len(data) < 0xFFFFFF and self._ends(data):
                 return rows
             if data[:1] == b"\xff":
-                raise Violation("commands: an error in the place of rows", repr(data[:200]))
+                raise Violation(
+                    "commands: the server sends an error instead of rows",
+                    repr(data[:200]),
+                    key="commands: an error in the place of rows",
+                )
             rows.append(_binary_row(kinds, data) if binary else _text_row(width, data))
 
     def _ends(self, data: bytes) -> bool:

@@ -18,6 +18,8 @@ import zlib
 from collections.abc import Iterable
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit.notes import note
+
 OPTIONS_BYTES: Final = 4
 HEADER_BYTES: Final = 4
 HEADER: Final = struct.Struct("<I")
@@ -239,6 +241,13 @@ def grown(packet: Packet) -> bytes:
     if not 0 < packet.fourth < len(GROWTH):
         return packet.payload
     return _large(packet) if _is_large(packet) else _grown(packet)
+
+
+def note_dialog(dialog: Dialog) -> None:
+    """Record the client's options and the server's payloads for a crash report."""
+    note("settings", dialog.options)
+    numbered = dialog.options.numbered
+    note("sent", lambda: [it.payload if numbered else grown(it) for it in dialog.packets])
 
 
 def _grown(packet: Packet) -> bytes:

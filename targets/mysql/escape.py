@@ -32,6 +32,7 @@ from fuzzfarm.targets.mysql.literals.expected import (
 from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral, skip_blanks
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
 from fuzzfarm.targets.mysql.memory.polite import Polite
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHORT_BYTES: Final = 80
@@ -51,11 +52,21 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.connect is None:
         return
     case = read(data)
+    note("settings", lambda: {"charset": case.charset, "backslash_escapes": case.backslash_escapes})
+    note("call", lambda: _arguments(case))
     wrong = _wrong(subject, case)
     if wrong is not None:
         case, wrong = _alone(subject, case) or (case, wrong)
         where = _where(subject, case, wrong)
-        raise Violation(f"escape: {wrong.place} {wrong.what}{where}", wrong.detail)
+        note("smallest failing call", _arguments(case))
+        note("SQL from the client", wrong.statements)
+        when = where.replace("charset of wide characters", "multibyte character set")
+        raise Violation(
+            f"escape: {wrong.summary}{when}",
+            wrong.detail,
+            **wrong.values,
+            key=f"escape: {wrong.place} {wrong.what}{where}",
+        )
 
 
 _SHAPES: Final[tuple[Callable[[object], object], ...]] = (
@@ -117,6 +128,7 @@ def _wrong(subject: Implementation, case: Case) -> Wrong | None:
         lexer = Lexer(case.charset, case.backslash_escapes)
         _read(case, lexer, peer.statements, subject.percent)
     except Wrong as wrong:
+        wrong.statements = list(peer.statements)
         return wrong
     return None
 
@@ -185,18 +197,20 @@ def _open(subject: Implementation, case: Case) -> tuple[Polite, Session] | None:
 
 
 def _call(session: Session, case: Case) -> None:
+    method, text, parameters = _arguments(case)
+    getattr(session, method)(text, parameters)
+
+
+def _arguments(case: Case) -> tuple[str, str, object]:
+    """Return the session method to call, its query or procedure name, and its parameters."""
     if case.call is Call.PROCEDURE:
-        name, arguments = _procedure(case)
-        session.callproc(name, arguments)
-    elif case.call is Call.EXECUTE:
-        wording = wordings.of_query(case.wording)
-        query = wording.query(len(case.rows[0]), named=case.named)
-        session.execute(query, wordings.arguments(case.rows[0], named=case.named))
-    else:
-        rows = _rows(case)
-        wording = wordings.of_many(case)
-        query = wording.query(len(rows[0]), named=case.named)
-        session.executemany(query, [wordings.arguments(row, named=case.named) for row in rows])
+        return "callproc", *_procedure(case)
+    if case.call is Call.EXECUTE:
+        query = wordings.of_query(case.wording).query(len(case.rows[0]), named=case.named)
+        return "execute", query, wordings.arguments(case.rows[0], named=case.named)
+    rows = _rows(case)
+    query = wordings.of_many(case).query(len(rows[0]), named=case.named)
+    return "executemany", query, [wordings.arguments(row, named=case.named) for row in rows]
 
 
 def _rows(case: Case) -> list[tuple[object, ...]]:
@@ -279,7 +293,7 @@ def _read(case: Case, lexer: Lexer, statements: Sequence[bytes], percent: str) -
     for statement in statements:
         left -= _read_statement(wording, pending, lexer, statement)
     if left:
-        raise Wrong("statement", "does not come for each row", f"{left} rows left")
+        raise Wrong("statement", "does not come for each row", f"{left} rows were not sent")
 
 
 def _read_statement(
@@ -332,7 +346,7 @@ def _expect(text: str, data: bytes, at: int, value: object = _FIRST) -> int:
         return start + len(wanted)
     place = "statement" if value is _FIRST else kind_of(value)
     what = "differs from what was written" if value is _FIRST else "is not one literal"
-    raise Wrong(place, what, f"{text!r}: {data[at : at + 300]!r}")
+    raise Wrong(place, what, expected=wanted, actual=data[at : at + 300])
 
 
 def _read_procedure(case: Case, lexer: Lexer, statements: Sequence[bytes]) -> None:

@@ -23,6 +23,7 @@ from fuzzfarm.targets.mysql.binlog.columns import Column
 from fuzzfarm.targets.mysql.binlog.events import Event, draw_event, packed
 from fuzzfarm.targets.mysql.binlog.replication import Reader, Setting
 from fuzzfarm.targets.mysql.binlog.tables import Table, draw_table
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MISSING: Final = object()
@@ -32,11 +33,12 @@ def check(data: bytes, subject: Reader) -> None:
     """Raise Violation if a decoded value is wrong. Undocumented errors propagate."""
     choices = Choices(data)
     setting = _setting(choices)
+    note("settings", setting)
     try:
         _check(choices, subject, setting)
     except Violation as violation:
         how = _how(data, subject, setting, violation.oracle)
-        raise Violation(f"{violation.oracle}{how}", violation.detail) from None
+        raise violation.extended(how) from None
 
 
 def _setting(choices: Choices) -> Setting:
@@ -72,6 +74,7 @@ def _violated(data: bytes, subject: Reader, setting: Setting) -> str:
     """Run an input with a different setting, and return the key of its violation, or "" if there is
     none.
     """
+    note("retried with simpler settings", setting)
     choices = Choices(data)
     _setting(choices)
     try:
@@ -99,6 +102,7 @@ def _exchange(subject: Reader, event: Event, setting: Setting, damage: Choices |
     if damage is not None:
         _read_damaged(data, damage, lambda data: subject.read(data, None, {}, setting), subject)
         return
+    note("sent", data)
     read = _told(event, subject.name, lambda: subject.read(data, None, {}, setting))
     if read is not None:
         _require_fields(event, read)
@@ -116,15 +120,20 @@ def _exchange_rows(subject: Reader, table: Table, setting: Setting, damage: Choi
     if damage is not None and damage.chance(0.5):
         _read_damaged(data, damage, read, subject)
         return
+    note("sent", data)
     first = data
     _require_fields(table.map, _told(table.map, subject.name, lambda: read(first)))
     data = packed(table.rows, checksum=setting.checksum, extra=setting.extra)
     if damage is not None:
         _read_damaged(data, damage, read, subject)
         return
+    note("sent", data)
     rows = _told(table.rows, subject.name, lambda: read(data))
     if rows is None:
-        raise Violation(f"events: {table.rows.name}: the event is left out")
+        raise Violation(
+            f"events: {table.rows.name}: the event is skipped",
+            key=f"events: {table.rows.name}: the event is left out",
+        )
     _told(table.rows, subject.name, lambda: rows.rows)
     _require_rows(table, rows)
     _require_checksum(table.rows, rows)
@@ -167,6 +176,7 @@ def _read_damaged(
     if damage.chance(0.3):
         del body[damage.integer(0, len(body)) :]
     changed = data[:19] + bytes(body)
+    note("sent (corrupted)", changed)
     try:
         event = read(changed)
         getattr(event, "rows", None)
@@ -177,12 +187,17 @@ def _read_damaged(
         raise
     called_right = getattr(event, "_is_event_valid", None)
     if called_right and zlib.crc32(changed[:-4]).to_bytes(4, "little") != changed[-4:]:
-        raise Violation("events: a wrong checksum is called right")
+        raise Violation(
+            "events: a wrong checksum is accepted", key="events: a wrong checksum is called right"
+        )
 
 
 def _require_checksum(event: Event, read: Any) -> None:
     if getattr(read, "_is_event_valid", None) is False:
-        raise Violation(f"events: {event.name}: a right checksum is called wrong")
+        raise Violation(
+            f"events: {event.name}: a correct checksum is rejected",
+            key=f"events: {event.name}: a right checksum is called wrong",
+        )
 
 
 def _dumped(event: Event, package: str, read: Any) -> str:
@@ -202,7 +217,9 @@ def _require_dumped(table: Table, text: str) -> None:
             for value in values.values():
                 if type(value) is int and str(value) not in text:
                     raise Violation(
-                        f"events: {table.rows.name}: a value is not shown", f"{value}: {text:.300}"
+                        f"events: {table.rows.name}: dump() omits a value",
+                        f"{value}: {text:.300}",
+                        key=f"events: {table.rows.name}: a value is not shown",
                     )
 
 
@@ -214,9 +231,7 @@ def _require_fields(event: Event, read: Any) -> None:
     for name, wanted in event.fields.items():
         found = _field(read, name)
         if found is not MISSING and not same(found, wanted):
-            raise Violation(
-                f"events: {event.name}: {name} differs", f"{found!r:.200}, expected {wanted!r:.200}"
-            )
+            raise Violation(f"events: {event.name}: {name} differs", expected=wanted, actual=found)
 
 
 def _field(read: Any, name: str) -> object:
@@ -234,7 +249,9 @@ def _require_rows(table: Table, read: Any) -> None:
     found = read.rows
     if len(found) != len(wanted):
         raise Violation(
-            f"events: {table.rows.name}: wrong number of rows", f"{len(found)}, not {len(wanted)}"
+            f"events: {table.rows.name}: wrong number of rows",
+            expected=len(wanted),
+            actual=len(found),
         )
     for row, expected in zip(found, wanted, strict=True):
         for image, values in expected.items():
@@ -243,14 +260,14 @@ def _require_rows(table: Table, read: Any) -> None:
 
 def _require_row(table: Table, row: dict[str, object], values: dict[str, object]) -> None:
     if set(row) != set(values):
-        raise Violation(
-            "events: names of columns differ", f"{sorted(map(str, set(row) ^ set(values)))[:6]}"
-        )
+        raise Violation("events: names of columns differ", expected=list(values), actual=list(row))
     for column, (name, wanted) in zip(table.columns, values.items(), strict=True):
         if not same(row[name], wanted):
             raise Violation(
                 f"events: {_described(column, wanted)} differs in a row",
-                f"{row[name]!r:.200}, expected {wanted!r:.200}, of {column.sql:.60}",
+                f"the column type is {column.sql:.60}",
+                expected=wanted,
+                actual=row[name],
             )
 
 

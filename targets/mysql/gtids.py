@@ -18,6 +18,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.mysql.binlog.choices import Choices
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SERVERS: Final = (
@@ -27,6 +28,16 @@ SERVERS: Final = (
 )
 EDGES: Final = (1, 2, 3, 5, 9, 10, 11, 99, 1 << 31, (1 << 63) - 10)
 _ONE: Final = re.compile(r"([0-9a-fA-F-]{36})((?::\d+(?:-\d+)?)+)")
+_RESULTS: Final = {
+    "what was read": "a parsed set",
+    "what was written as bytes": "one server's set after encoding and decoding",
+    "a difference": "the difference of two sets",
+    "a sum": "the union of two sets",
+    "what was added to": "the left operand after a union",
+    "a set written as bytes": "a set of several servers after encoding and decoding",
+    "a sum of sets": "the union of sets of several servers",
+}
+"""The wording for each result that is checked, by its name in the crash key."""
 Ranges = tuple[tuple[int, int], ...]
 """Inclusive (first, last) ranges that are sorted and neither overlap nor touch."""
 
@@ -105,7 +116,11 @@ def _read(text: str) -> dict[str, Ranges]:
     for part in filter(None, text.split(",")):
         match = _ONE.fullmatch(part.strip())
         if match is None:
-            raise Violation("gtids: the text of a set is none", text[:200])
+            raise Violation(
+                "gtids: the text form of a set is invalid",
+                text[:200],
+                key="gtids: the text of a set is none",
+            )
         pairs = (word.partition("-") for word in match[2].split(":")[1:])
         ranges = [(int(first), int(last or first)) for first, _, last in pairs]
         found[match[1].lower()] = _merged([*found.get(match[1].lower(), ()), *ranges])
@@ -114,37 +129,62 @@ def _read(text: str) -> dict[str, Ranges]:
 
 def _require(what: str, found: Any, wanted: dict[str, Ranges]) -> None:
     if _read(str(found)) != wanted:
-        raise Violation(f"gtids: {what} differs", f"{found!s:.200}, expected {wanted!r:.200}")
+        raise Violation(
+            f"gtids: {_RESULTS[what]} is wrong",
+            expected=wanted,
+            actual=_read(str(found)),
+            key=f"gtids: {what} differs",
+        )
 
 
 def _one_server(gtids: Gtids, server: str, left: Ranges, right: Ranges, choices: Choices) -> None:
     pieces = list(left)
     if choices.chance(0.5):
         pieces.reverse()
+    note("sent", lambda: (_text(server, pieces), _text(server, right)))
     one, other = gtids.one(_text(server, pieces)), gtids.one(_text(server, right))
     _require("what was read", one, {server: left})
     data = one.encode()
     if len(data) != one.encoded_length:
-        raise Violation("gtids: the length in bytes differs", f"{len(data)}: {one!s:.200}")
+        raise Violation(
+            "gtids: encoded_length is wrong for one server's set",
+            f"{one!s:.200}",
+            expected=len(data),
+            actual=one.encoded_length,
+            key="gtids: the length in bytes differs",
+        )
     _require("what was written as bytes", gtids.decode_one(io.BytesIO(data)), {server: left})
     rest = _minus(left, right)
     if rest:
         _require("a difference", one - other, {server: rest})
     if (other in one) != (not _minus(right, left)):
-        raise Violation("gtids: what is part of a set is not, or the reverse", f"{other} {one}")
+        raise Violation(
+            "gtids: the subset test for one server's GTIDs is wrong",
+            f"{other} in {one}",
+            expected=not _minus(right, left),
+            actual=other in one,
+            key="gtids: what is part of a set is not, or the reverse",
+        )
     if rest == left:
         _require("a sum", one + other, {server: _merged((*left, *right))})
     _require("what was added to", one, {server: left})
 
 
 def _several(gtids: Gtids, one: dict[str, Ranges], other: dict[str, Ranges]) -> None:
+    note("sent", lambda: [[_text(*item) for item in each.items()] for each in (one, other)])
     first, second = (
         gtids.several([gtids.one(_text(server, ranges)) for server, ranges in each.items()])
         for each in (one, other)
     )
     data = second.encode()
     if len(data) != second.encoded_length:
-        raise Violation("gtids: the length of a set in bytes differs", f"{len(data)}: {second!s}")
+        raise Violation(
+            "gtids: encoded_length is wrong for a set of several servers",
+            f"{second!s:.200}",
+            expected=len(data),
+            actual=second.encoded_length,
+            key="gtids: the length of a set in bytes differs",
+        )
     _require("a set written as bytes", gtids.decode(io.BytesIO(data)), other)
     apart = all(_minus(ranges, other.get(server, ())) == ranges for server, ranges in one.items())
     if apart:
@@ -156,7 +196,19 @@ def _several(gtids: Gtids, one: dict[str, Ranges], other: dict[str, Ranges]) -> 
     for server, ranges in one.items():
         inside = not _minus(ranges, other.get(server, ()))
         if (gtids.one(_text(server, ranges)) in second) != inside:
-            raise Violation("gtids: what is part of a set is not, or the reverse", f"{second}")
+            raise Violation(
+                "gtids: the subset test for one server's GTIDs is wrong",
+                f"{_text(server, ranges)} in {second}",
+                expected=inside,
+                actual=not inside,
+                key="gtids: what is part of a set is not, or the reverse",
+            )
     inside = all(not _minus(ranges, other.get(server, ())) for server, ranges in one.items())
     if (first in second) != inside:
-        raise Violation("gtids: a set within a set is not, or the reverse", f"{first} {second}")
+        raise Violation(
+            "gtids: the subset test for sets of several servers is wrong",
+            f"{first} in {second}",
+            expected=inside,
+            actual=not inside,
+            key="gtids: a set within a set is not, or the reverse",
+        )

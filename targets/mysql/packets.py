@@ -9,7 +9,7 @@ import zlib
 from typing import Final
 
 from fuzzfarm.targets.mysql import codec, parameters
-from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog
+from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.expected import keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation
 from fuzzfarm.targets.toolkit import resource
@@ -38,6 +38,7 @@ def check(data: bytes, subject: Implementation) -> None:
     Packets of 16 MiB are left to the checks `roundtrip` and `split`.
     """
     dialog = subject.read(data)
+    note_dialog(dialog)
     if dialog.large or (subject.fragile and zlib.crc32(data) % 4 and not keeps_protocol(dialog)):
         return
     if subject.guide is not None:
@@ -58,7 +59,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if used > allowed:
         raise Violation(
             "packets: memory not bounded by the bytes received",
-            f"{used} for {len(data)} bytes; allowed {allowed}",
+            f"{used:,} bytes for an input of {len(data):,} bytes; the limit is {allowed:,}",
         )
 
 
@@ -88,7 +89,11 @@ def _converse(dialog: Dialog, subject: Implementation) -> None:
         if _is_of_its_own(error, dialog, subject):
             raise
         name = type(error).__name__
-        raise Violation(f"packets: {name} for malformed packets", f"{error}") from error
+        raise Violation(
+            f"packets: malformed packets cause an undocumented {name}",
+            f"{error}",
+            key=f"packets: {name} for malformed packets",
+        ) from error
 
 
 def _converts(error: BaseException, subject: Implementation) -> bool:

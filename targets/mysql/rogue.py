@@ -20,6 +20,7 @@ from fuzzfarm.targets.mysql.implementation import Implementation
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
 from fuzzfarm.targets.mysql.memory.script import Script, Scripted, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PASSWORD: Final = "Correct-Horse-77"
@@ -44,6 +45,7 @@ def check(data: bytes, subject: Implementation) -> None:
     script = read(data)
     peer = Scripted(script, _secret().encode())
     settings = Settings(password=PASSWORD, local_infile=script.local_infile)
+    note("settings", {"local_infile": script.local_infile})
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         with _any_error():
@@ -93,7 +95,10 @@ def _require_own(marker: str, found: object) -> None:
     told = _texts(found)
     if told & others:
         raise Violation(
-            "rogue: an answer is taken for that of a later question", f"{sorted(told)} for {marker}"
+            "rogue: a query receives the answer to an earlier query",
+            expected=marker,
+            actual=sorted(told),
+            key="rogue: an answer is taken for that of a later question",
         )
 
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.mysql import answers, meaning
 from fuzzfarm.targets.mysql.answers import Answer
-from fuzzfarm.targets.mysql.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.dialog import Dialog, Options, note_dialog
 from fuzzfarm.targets.mysql.expected import Expected, keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
 from fuzzfarm.targets.mysql.parameters import SETS
@@ -22,6 +22,20 @@ from fuzzfarm.targets.mysql.user import PASSWORD, user
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
+_WRONG: Final = {
+    "error code": "a wrong error code",
+    "error text": "a wrong error message",
+    "names": "wrong column names",
+    "types": "wrong column types",
+    "affected": "a wrong count of affected rows",
+    "insert id": "a wrong insert ID",
+    "warnings": "a wrong warning count",
+    "rows where there are none, or none": "unexpected rows or no result set",
+    "number of rows": "a wrong number of rows",
+    "number of values in a row": "a wrong number of values in a row",
+    "values": "wrong values",
+}
+"""The wording for each result of `answers.difference`, which is part of a crash key."""
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
@@ -30,6 +44,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.expect is None:
         return
     dialog = subject.read(data)
+    note_dialog(dialog)
     if subject.fragile and not keeps_protocol(dialog):
         return
     if subject.guide is not None:
@@ -57,8 +72,9 @@ def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> No
         if index >= len(got):
             if expected.settled:
                 raise Violation(
-                    f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
+                    f"roundtrip: {command}: a valid reply is rejected with {outcome.error}",
                     f"after {index} of {len(expected.answers)} answers",
+                    key=f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
                 )
             return
         actual = got[index]
@@ -66,14 +82,24 @@ def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> No
             raise TypeError("the adapter returns events of another kind")
         what = answers.difference(wanted, actual)
         if what:
+            where, column = _where(what, options), _column(wanted, actual, what)
             raise Violation(
-                f"roundtrip: {_where(what, options)}: {what}{_column(wanted, actual, what)} differ",
-                f"expected {str(wanted)[:300]}; got {str(actual)[:300]}",
+                f"roundtrip: {where}: the client returns {_WRONG.get(what, what)}{column}",
+                expected=wanted,
+                actual=actual,
+                key=f"roundtrip: {where}: {what}{column} differ",
             )
     if expected.settled and len(got) > len(expected.answers):
-        raise Violation(f"roundtrip: {command}: an answer to nothing", str(got[-1])[:200])
+        raise Violation(
+            f"roundtrip: {command}: the client returns more results than the server sent",
+            str(got[-1])[:200],
+            key=f"roundtrip: {command}: an answer to nothing",
+        )
     if expected.settled and outcome.error is not None:
-        raise Violation(f"roundtrip: {command}: a valid dialog ends with {outcome.error}")
+        raise Violation(
+            f"roundtrip: {command}: a valid exchange ends with {outcome.error}",
+            key=f"roundtrip: {command}: a valid dialog ends with {outcome.error}",
+        )
 
 
 def _where(what: str, options: Options) -> str:
@@ -116,7 +142,10 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
         if packet.payload[:1] == bytes([EXECUTE]) and executed:
             _require_execute(packet.payload, values, attributes=attributes)
         elif packet.payload[:1] == bytes([QUERY]) and attributes and not _counts(packet.payload):
-            raise Violation("roundtrip: query without the number of its attributes")
+            raise Violation(
+                "roundtrip: a query lacks its attribute count",
+                key="roundtrip: query without the number of its attributes",
+            )
     if sent and sum(len(packet.payload) + 4 for packet in found) != len(sent):
         raise Violation("roundtrip: the last packet that the client sends is cut short")
 
@@ -150,7 +179,12 @@ def _require_login(payload: bytes, options: Options) -> int:
         ),
     ):
         if wanted != got:
-            raise Violation(f"roundtrip: login with another {what}", f"{got!r}, not {wanted!r}")
+            raise Violation(
+                f"roundtrip: the login has the wrong {what}",
+                expected=wanted,
+                actual=got,
+                key=f"roundtrip: login with another {what}",
+            )
     return login.capabilities
 
 
@@ -162,8 +196,10 @@ def _require_execute(payload: bytes, values: tuple[object, ...], *, attributes: 
     for wanted, found in zip(values, got, strict=True):
         if not answers.same(*_sent(wanted, found)):
             raise Violation(
-                f"roundtrip: parameter differs: {answers.kind(wanted)}",
-                f"{wanted!r} sent as {found!r}",
+                f"roundtrip: a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                expected=wanted,
+                actual=found,
+                key=f"roundtrip: parameter differs: {answers.kind(wanted)}",
             )
 
 

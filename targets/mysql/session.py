@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.commands import Replies
@@ -17,6 +17,7 @@ from fuzzfarm.targets.mysql.memory.polite import Packets, packet
 from fuzzfarm.targets.mysql.mimic.questions import OPEN, Question, Row, draw_questions
 from fuzzfarm.targets.mysql.mimic.server import Asked, Reached, Server
 from fuzzfarm.targets.mysql.mimic.talks import PLUGIN_AUTH, PROTOCOL_41, SECURE_CONNECTION
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 USER: Final = "someone"
@@ -34,6 +35,7 @@ def check(data: bytes, subject: Server) -> None:
     questions = draw_questions(Choices(data), USER)
     if not questions:
         return
+    note("sent", lambda: [it.text or f"COM_INIT_DB {it.database}" for it in questions])
     _require(questions, subject.ask((b"".join(_packets(questions)),)))
 
 
@@ -52,7 +54,11 @@ def _packets(questions: tuple[Question, ...]) -> Iterator[bytes]:
 def _require(questions: tuple[Question, ...], asked: Asked) -> None:
     packets = Packets().feed(asked.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
-        raise Violation("session: a login is refused", repr(asked.sent[-200:]))
+        raise Violation(
+            "session: a valid login is rejected",
+            repr(asked.sent[-200:]),
+            key="session: a login is refused",
+        )
     replies = Replies(packets[2:], eof=True)
     reached = iter(asked.reached)
     for question in questions:
@@ -72,22 +78,38 @@ def _require(questions: tuple[Question, ...], asked: Asked) -> None:
             _require_answer(question, replies)
         except (IndexError, KeyError, struct.error, ValueError) as error:
             raise Violation(
-                f"session: {question.name}: an answer that is cut or wrong", f"{error}"
+                f"session: {question.name}: the reply is truncated or malformed",
+                f"{error}",
+                key=f"session: {question.name}: an answer that is cut or wrong",
             ) from None
     if next(reached, None) is not None:
-        raise Violation("session: a statement reaches the user that is none of the user's")
+        raise Violation(
+            "session: a built-in query is passed on to the application",
+            key="session: a statement reaches the user that is none of the user's",
+        )
 
 
 def _require_reached(question: Question, reached: Reached | None) -> None:
     if reached is None or reached.sql != question.text:
-        raise Violation(f"session: {question.name} does not reach the user", question.text)
+        raise Violation(
+            f"session: {question.name} does not reach the application",
+            question.text,
+            key=f"session: {question.name} does not reach the user",
+        )
     if not reached.faithful:
-        raise Violation(f"session: {question.name} reaches the user changed", question.text)
+        raise Violation(
+            f"session: {question.name} is changed before it reaches the application",
+            question.text,
+            key=f"session: {question.name} reaches the user changed",
+        )
     for name, value in question.within.items():
         if name in reached.variables and reached.variables[name] != value:
             raise Violation(
-                f"session: {question.name} is not heeded",
-                f"{question.text}: {name} is {reached.variables[name]!r}",
+                f"session: {question.name} is ignored",
+                f"{name} during {question.text}",
+                expected=value,
+                actual=reached.variables[name],
+                key=f"session: {question.name} is not heeded",
             )
 
 
@@ -101,9 +123,14 @@ def _require_answer(question: Question, replies: Replies) -> None:
     else:
         good = len(found) == len(question.rows) and all(map(_same, question.rows, found))
     if not good:
+        # A predicate has no rows that could be shown as expected.
+        values: dict[str, Any] = {} if question.test else {"expected": question.rows}
         raise Violation(
-            f"session: {question.name}: another answer",
-            f"{question.text}: {found!r:.200}, expected {question.rows!r:.200}",
+            f"session: {question.name} returns the wrong rows",
+            question.text,
+            actual=found,
+            **values,
+            key=f"session: {question.name}: another answer",
         )
 
 

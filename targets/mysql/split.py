@@ -5,9 +5,10 @@ from __future__ import annotations
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog
+from fuzzfarm.targets.mysql.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.expected import keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_BYTEWISE: Final = 2048
@@ -27,19 +28,26 @@ PLANS: Final[tuple[tuple[str, tuple[int, ...]], ...]] = (
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if splitting the stream changes the answers, the error or the bytes sent."""
     dialog = subject.read(data)
+    note_dialog(dialog)
     if not _plans(data, dialog) or (subject.fragile and not keeps_protocol(dialog)):
         return
     whole = _attempt(dialog, (), subject)
     for name, sizes in _plans(data, dialog):
+        note("chunk sizes", sizes)
         pieces = _attempt(dialog, sizes, subject)
         if isinstance(whole, type) and isinstance(pieces, type):
             continue
         if _looks_ahead(dialog, subject, whole, pieces):
             continue
         if pieces != whole and repr(pieces) != repr(whole):
+            what = _what(whole, pieces)
+            aspect = "the bytes sent" if what == "what is sent" else what
             raise Violation(
-                f"split: {_what(whole, pieces)} differ when cut {name}",
-                f"{_shown(whole)} in one piece; {_shown(pieces)} in pieces",
+                f"split: {aspect} differ when the stream is split ({name})",
+                "the outcome without splitting is expected",
+                expected=_shown(whole),
+                actual=_shown(pieces),
+                key=f"split: {what} differ when cut {name}",
             )
 
 
@@ -97,5 +105,5 @@ def _what(whole: object, pieces: object) -> str:
     return "what is sent" if repr(whole.events) == repr(pieces.events) else "answers"
 
 
-def _shown(outcome: object) -> str:
-    return outcome.__name__ if isinstance(outcome, type) else repr(outcome)[:300]
+def _shown(outcome: object) -> object:
+    return outcome.__name__ if isinstance(outcome, type) else outcome

@@ -13,38 +13,38 @@ OWN: Final = ("reference",)
 MARIADB: Final = MappingProxyType(dict.fromkeys(("reference", "haproxy"), ("program:mariadbd",)))
 PARTS: Final = ("classify", "pool", "proxy", "replies", "routing", "session", "state", "statistics")
 INTEGRATION: Final = {
-    "queries": "replies equal those on a direct connection, also beyond 16 MiB",
-    "split": "reads on a replica, but within the sticky window after a write",
-    "prepared": "statements run on the server that compiled them",
-    "pool": "50 clients over no more connections than the pool has, reset in between",
+    "queries": "replies equal those on a direct connection, even above 16 MiB",
+    "split": "reads go to a replica, except within the sticky window after a write",
+    "prepared": "a statement runs on the server that prepared it",
+    "pool": "50 clients stay within the pool size, and connections are reset between clients",
     "isolation": "@myvar is NULL for the next client",
-    "transaction": "one connection of the primary; a rollback leaves nothing",
+    "transaction": "a transaction stays on one primary connection; a rollback leaves no rows",
 }
 STATISTICS: Final = {
     "threads": "100 threads × 1,000 statements over 50 digests are counted exactly",
     "speed": "at least 100,000 digests a second",
     "linear": "a byte takes at most 4 times as long in a text 16 times as long",
-    "metrics": "Prometheus has the counts of 10,000 statements over 100 digests",
-    "cap": "never more than 100 entries; refused statements are counted",
+    "metrics": "the Prometheus metrics count 10,000 statements over 100 digests",
+    "cap": "there are at most 100 entries, and statements without an entry are counted",
 }
 
 TARGET = Target(
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",
-            summary="the farm's own proxy: a pool, reads on a replica, prepared statements",
+            summary="the built-in proxy, with pooling, replica reads and prepared statements",
             instrument=tuple(f"{ME}.reference.{name}" for name in PARTS),
         ),
         "haproxy": Subject(
             adapter=f"{ME}.subjects:haproxy",
-            summary="HAProxy in TCP mode, before one server",
+            summary="HAProxy in TCP mode, in front of one server",
             requires=("program:haproxy",),
         ),
         "tcp": Subject(
             adapter=f"{ME}.subjects:at_address",
-            summary="a proxy that runs on this machine, in any language",
+            summary="your own proxy on this machine, written in any language",
             argument="HOST:PORT",
-            changes="makes, writes and drops tables whose names begin with fuzzfarm_",
+            changes="creates, writes and drops tables whose names begin with fuzzfarm_",
         ),
     },
     checks={
@@ -59,7 +59,7 @@ TARGET = Target(
         "stream": Property(
             strategy=f"{ME}.stream:strategy",
             check=f"{ME}.stream:check",
-            summary="however bytes flow and whoever dies, nobody gets another client's reply",
+            summary="replies reach the right client despite split packets, delays and disconnects",
             requires=MARIADB,
             timeout_s=60.0,
             memory_mib=4096,
@@ -67,7 +67,7 @@ TARGET = Target(
         ),
         "packets": Fuzz(
             check=f"{ME}.parts:packets",
-            summary="the end of any reply is found",
+            summary="the proxy finds the end of every reply",
             grammar="fuzzfarm.targets.mysql.grammar:GRAMMAR",
             subjects=OWN,
             seeds="replies",
@@ -76,13 +76,13 @@ TARGET = Target(
         "classify": Property(
             strategy=f"{ME}.parts:statements",
             check=f"{ME}.parts:classify",
-            summary="only reads may go to a replica, whatever their comments and texts say",
+            summary="keywords in comments and strings do not affect how a statement is routed",
             subjects=OWN,
             weight=0.3,
         ),
         "digests": Fuzz(
             check=f"{ME}.parts:digests",
-            summary="digests are those of the reference of target sql",
+            summary="digests equal those of the sql target's reference",
             grammar="fuzzfarm.targets.sql.grammar:BRIEF",
             subjects=OWN,
             seeds="statements",
@@ -92,21 +92,21 @@ TARGET = Target(
         "counts": Property(
             strategy=f"{ME}.statistics:strategy",
             check=f"{ME}.statistics:counts",
-            summary="entries and metrics are the sums of the statements, within their limits",
+            summary="statistics and metrics match the recorded statements and respect their limits",
             subjects=OWN,
             weight=0.3,
         ),
         "integration": Suite(
             check=f"{ME}.integration:check",
             scenarios=tuple(INTEGRATION),
-            summary="queries, split reads, prepared statements, pool, isolation, transactions",
+            summary="queries, read splitting, prepared statements, pooling and transactions work",
             thresholds=INTEGRATION,
             requires=MARIADB,
         ),
         "statistics": Suite(
             check=f"{ME}.statistics:check",
             scenarios=tuple(STATISTICS),
-            summary="100 threads are counted exactly, at 100,000 digests a second",
+            summary="counts are exact with 100 threads, and digests reach 100,000 a second",
             thresholds=STATISTICS,
             subjects=OWN,
         ),

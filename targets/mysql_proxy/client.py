@@ -80,7 +80,11 @@ class Client:
         """Return the first value of `SELECT expression`. Raise ServerError if it fails."""
         rows = await self.rows(f"SELECT {expression}")
         if not rows:
-            raise Violation("mysql_proxy: a reply lacks its row", expression)
+            raise Violation(
+                "mysql_proxy: a SELECT of one value returns no row",
+                expression,
+                key="mysql_proxy: a reply lacks its row",
+            )
         return rows[0][0]
 
     async def prepare(self, text: str) -> int:

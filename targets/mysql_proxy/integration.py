@@ -47,12 +47,12 @@ def check(data: bytes, rig: Rig) -> str:
                 return rig.run(SCENARIOS[name](rig, scale))
         except Undecided as nothing:
             remarks.remark(str(nothing))  # the second attempt decides the result
-    raise MissingError("MariaDB was killed or frozen twice within one scenario: see who does that")
+    raise MissingError("MariaDB was killed or frozen twice in one scenario; find what stops it")
 
 
-def _require(holds: object, promise: str, seen: object = "") -> None:
+def _require(holds: object, problem: str, seen: object = "", *, key: str = "") -> None:
     if not holds:
-        raise Violation(f"integration: {promise}", str(seen))
+        raise Violation(f"integration: {problem}", str(seen), key=f"integration: {key or problem}")
 
 
 async def _is_primary(rig: Rig, client: Client) -> bool:
@@ -87,14 +87,18 @@ async def _split(rig: Rig, _scale: float) -> str:
     await require_sticky(0.0, "a read right after a write goes to a replica")
     written = await rig.tables.primary.rows(f"SELECT v FROM {table} WHERE id = 4")
     _require(written == ((rig.tables.ids[0],),), "a write is not on the primary", written)
-    _require(not await _is_primary(rig, other), "a write makes other clients stick")
+    _require(
+        not await _is_primary(rig, other),
+        "one client's write sends other clients' reads to the primary",
+        key="a write makes other clients stick",
+    )
     await rig.wait(window_s * 0.5)
     await require_sticky(window_s * 0.5, "the sticky window ends early")
     await rig.wait(window_s * 0.6)
     _require(not await _is_primary(rig, client), "the sticky window does not end")
     return (
-        f"replica; write and reads on the primary after 0 and {window_s / 2:g} s; "
-        f"replica after {window_s * 1.1:g} s"
+        f"reads go to the primary 0 s and {window_s / 2:g} s after a write, "
+        f"and to a replica before it and after {window_s * 1.1:g} s"
     )
 
 
@@ -112,11 +116,20 @@ async def _prepared(rig: Rig, scale: float) -> str:
     _require(count == times, "prepared writes are not on the primary", f"{count} of {times}")
     for number in (read, write):
         await client.send(wire.CLOSE + number.to_bytes(4, "little"))
-    _require((await client.ask(write_execute(read, (1,)))).error, "a closed statement runs")
+    _require(
+        (await client.ask(write_execute(read, (1,)))).error,
+        "a closed statement can still be executed",
+        key="a closed statement runs",
+    )
     told = f"{times - on_primary} of {times} reads on a replica, {count} writes on the primary"
     compiled = [tap.seen(wire.PREPARE) for tap in rig.stand.taps]
-    _require(sum(compiled) <= 2, "a statement runs elsewhere than it was compiled", compiled)
-    return f"{told}; compiled {sum(compiled)} times" if compiled else told
+    _require(
+        sum(compiled) <= 2,
+        "a statement is prepared on more than one connection",
+        compiled,
+        key="a statement runs elsewhere than it was compiled",
+    )
+    return f"{told}; prepared {sum(compiled)} times" if compiled else told
 
 
 async def _pool(rig: Rig, scale: float) -> str:
@@ -124,7 +137,11 @@ async def _pool(rig: Rig, scale: float) -> str:
         await client.rows("BEGIN")
         await client.rows(f"INSERT INTO {rig.tables.proxied} (v) VALUES ({number})")
         ((own, connection),) = await client.rows(f"SELECT {number}, CONNECTION_ID()")
-        _require(own == b"%d" % number, "a client gets the reply of another")
+        _require(
+            own == b"%d" % number,
+            "a client receives another client's reply",
+            key="a client gets the reply of another",
+        )
         await client.rows("COMMIT")
         return connection
 
@@ -132,12 +149,22 @@ async def _pool(rig: Rig, scale: float) -> str:
     used = len(set(await asyncio.gather(*(work(*pair) for pair in enumerate(clients)))))
     told = f"{len(clients)} clients over {used} connections"
     if not stand.pool:
-        return f"{told}; it promises no limit"
-    _require(used <= stand.pool, "more connections than the pool may have", told)
+        return f"{told}; the proxy has no configured limit"
+    _require(
+        used <= stand.pool,
+        "the pool exceeds its connection limit",
+        told,
+        key="more connections than the pool may have",
+    )
     if not stand.taps:
         return f"{told} of {stand.pool}"
     resets = stand.taps[0].seen(wire.RESET)
-    _require(resets >= len(clients) - used, "a connection changes hands without a reset", resets)
+    _require(
+        resets >= len(clients) - used,
+        "a connection is passed to another client without a reset",
+        resets,
+        key="a connection changes hands without a reset",
+    )
     return f"{told} of {stand.pool}, {resets} resets seen"
 
 
@@ -146,13 +173,18 @@ async def _isolation(rig: Rig, scale: float) -> str:
     for _ in range(times):
         client = await rig.connect()
         ((left, connection),) = await client.rows("SELECT @myvar, CONNECTION_ID()")
-        _require(left is None, "a client has the variable of the one before it", left)
+        _require(
+            left is None,
+            "a client sees the previous client's variable",
+            left,
+            key="a client has the variable of the one before it",
+        )
         connections.add(connection)
         await client.rows("SET @myvar = 42")
         _require(await client.value("@myvar") == b"42", "a client loses its variable")
         await client.send(wire.QUIT)
         await rig.leave(client)
-    return f"NULL for {times} clients in a row, {times - len(connections)} on a used connection"
+    return f"NULL for {times} clients in a row, {times - len(connections)} on a reused connection"
 
 
 async def _transaction(rig: Rig, _scale: float) -> str:
@@ -162,12 +194,21 @@ async def _transaction(rig: Rig, _scale: float) -> str:
     for number in range(1, 6):
         await client.rows(f"INSERT INTO {table} (v) VALUES (9)")
         await other.rows(f"UPDATE {table} SET v = {number} WHERE id = 1")
-        _require(await other.value(count) == b"0", "another client sees into a transaction")
+        _require(
+            await other.value(count) == b"0",
+            "a client sees another client's uncommitted rows",
+            key="another client sees into a transaction",
+        )
         await rig.stand.pause(3.0)
         ((*place, seen),) = await client.rows(f"SELECT @@server_id, CONNECTION_ID(), {count}")
         _require(seen == b"%d" % number, "a transaction does not see its own rows", seen)
         places.add(tuple(place))
-    _require(len(places) == 1 and rig.tables.is_primary(place[0]), "a transaction moves", places)
+    _require(
+        len(places) == 1 and rig.tables.is_primary(place[0]),
+        "a transaction does not stay on one connection to the primary",
+        places,
+        key="a transaction moves",
+    )
     await client.rows("ROLLBACK")
     left = {await one.value(count) for one in (client, other, rig.tables.primary)}
     _require(left == {b"0"}, "a rollback leaves rows", left)

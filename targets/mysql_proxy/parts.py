@@ -20,6 +20,7 @@ from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
 from fuzzfarm.targets.sql.digests import digest
 from fuzzfarm.targets.sql.reference import Normalizer
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _KINDS: Final = {
@@ -55,6 +56,7 @@ def packets(data: bytes, _subject: object) -> None:
     dialog = Dialog.read(bytes(4) + data[4:])
     if dialog.large:
         return
+    note("sent", lambda: [*map(grown, dialog.packets)])
     reply, taken = Reply(QUERY), 0
     for payload in map(grown, dialog.packets):
         for parse in (parse_response, parse_change):
@@ -66,7 +68,12 @@ def packets(data: bytes, _subject: object) -> None:
             taken += 1
     for first in scan.replies(dialog, 0)[:1]:
         if first.complete and (not reply.is_over or taken != first.end):
-            raise Violation("packets: a reply ends elsewhere", f"{taken} of {first.end} packets")
+            raise Violation(
+                "packets: the proxy ends a reply after the wrong number of packets",
+                expected=first.end,
+                actual=taken if reply.is_over else "no end",
+                key="packets: a reply ends elsewhere",
+            )
 
 
 @st.composite
@@ -91,7 +98,9 @@ def classify(statement: tuple[str, str], _subject: object) -> None:
     found = next((it for it in ("reads", "pins", "writes") if getattr(effect, it)), "does nothing")
     if found != expected:
         raise Violation(
-            f"classify: a statement that {expected} is taken for one that {found}", text
+            f"classify: a statement that {expected} is classified as one that {found}",
+            text,
+            key=f"classify: a statement that {expected} is taken for one that {found}",
         )
 
 
@@ -101,4 +110,9 @@ def digests(data: bytes, _subject: object) -> None:
     text = data.decode("utf-8", "replace")
     found, expected = digest(text), _normalizer().digest(text)
     if found != expected:
-        raise Violation("digests: not that of target sql", f"{found!r}, expected {expected!r}")
+        raise Violation(
+            "digests: a digest differs from that of the sql target's reference",
+            expected=expected,
+            actual=found,
+            key="digests: not that of target sql",
+        )

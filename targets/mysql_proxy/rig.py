@@ -149,7 +149,7 @@ class Rig(Running):
             await self.tables.claim()
         except ServerError as error:
             raise FarmError(
-                f"the primary says: {error.text}; the farm has to make tables"
+                f"cannot create tables on the primary: {error.text}; grant the user that right"
             ) from None
 
     async def _take_turn(self) -> None:
@@ -182,7 +182,10 @@ class Rig(Running):
                     if (await asyncio.wait([task], timeout=4 / LOOKS))[0]:
                         break
                     task.cancel()
-                    raise Violation("mysql_proxy: a client waits, and the servers are idle")
+                    raise Violation(
+                        "mysql_proxy: a client gets no reply although the servers are idle",
+                        key="mysql_proxy: a client waits, and the servers are idle",
+                    )
         return task.result()
 
     async def _is_busy(self) -> bool:
@@ -205,7 +208,11 @@ def _named(error: BaseException) -> BaseException:
         case ProtocolError():
             return Violation(f"mysql_proxy: a malformed reply: {error}")
         case ServerError():
-            return Violation(f"mysql_proxy: the error {error.code} without a cause", error.text)
+            return Violation(
+                f"mysql_proxy: a client receives the unexpected error {error.code}",
+                error.text,
+                key=f"mysql_proxy: the error {error.code} without a cause",
+            )
         case ConnectionError():
             return Violation("mysql_proxy: a client loses its connection", str(error))
     return error

@@ -123,7 +123,8 @@ class OnMariaDB(Stand):
         now = backends()
         if now.pids != self._backends.pids:
             raise Undecided(
-                f"given up: MariaDB was {now.trouble or 'killed'}, and started again", DISTURBED
+                f"test case skipped: MariaDB was {now.trouble or 'killed'} and had to be restarted",
+                DISTURBED,
             )
 
     def close(self) -> None:

@@ -30,6 +30,14 @@ _SHORT: Final = (
     "UPDATE users SET name = 'n{0}' WHERE id = {0}",
     "DELETE FROM carts WHERE age > {0}",
 )
+_WORDING: Final = {
+    "counts of threads": "counts after concurrent recording",
+    "number of refusals": "number of statements without an entry",
+    "number of slow ones": "number of slow statements",
+    "extremes": "minimum or maximum duration",
+    "order": "order of the top digests",
+}
+"""The wording for each name in a crash key that is not clear by itself."""
 _REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VALUES (1), (", "- ")
 
 
@@ -44,7 +52,8 @@ def check(data: bytes, _subject: object) -> str:
 
 def _require(what: str, found: object, expected: object) -> None:
     if found != expected:
-        raise Violation(f"statistics: wrong {what}", f"{found!s:.200}, expected {expected!s:.200}")
+        summary = f"statistics: wrong {_WORDING.get(what, what)}"
+        raise Violation(summary, key=f"statistics: wrong {what}", expected=expected, actual=found)
 
 
 def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
@@ -88,7 +97,7 @@ def _threads(scale: float) -> str:
     _record(statistics, 100, 50 * rounds, 50)
     counts = [entry.count for entry in statistics.entries.values()]
     _require("counts of threads", counts, [100 * rounds] * 50)
-    return f"{sum(counts):,} statements of 100 threads: {len(counts)} digests, {counts[0]:,} each"
+    return f"{sum(counts):,} statements from 100 threads: {len(counts)} digests, {counts[0]:,} each"
 
 
 def _cpu_s(texts: Sequence[str]) -> float:
@@ -107,7 +116,7 @@ def _cpu_s(texts: Sequence[str]) -> float:
 def _speed(scale: float) -> str:
     texts = [_SHORT[n % len(_SHORT)].format(n) for n in range(math.ceil(100_000 * scale))]
     rate = len(texts) / _cpu_s(texts)
-    told = f"{rate:,.0f} a CPU second, of {len(texts):,} statements that all differ"
+    told = f"{rate:,.0f} digests per CPU second, over {len(texts):,} distinct statements"
     if rate < RATE:
         machine_load.Baseline().excuse_cpu(RATE / rate, told)
         raise Violation("statistics: digests are too slow", told)
@@ -122,7 +131,11 @@ def _linear(scale: float) -> str:
     told = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
     if ratio > 4:
         machine_load.Baseline().excuse_cpu(ratio / 4, told)
-        raise Violation("statistics: time grows faster than the text", told)
+        raise Violation(
+            "statistics: digest time grows faster than the length of the statement",
+            told,
+            key="statistics: time grows faster than the text",
+        )
     return told
 
 
@@ -141,7 +154,7 @@ def _cap(_scale: float) -> str:
     most = _record(statistics, 20, 200, 200)
     _require("number of entries", most, 100)
     _require("number of refusals", _scraped(statistics)[0]["query_refused_total"], 2000)
-    return f"at most {most} entries of 200 digests; {statistics.refused:,} of 4,000 refused"
+    return f"at most {most} entries for 200 digests; {statistics.refused:,} of 4,000 got no entry"
 
 
 SCENARIOS: Final = {
@@ -206,7 +219,11 @@ def counts(plan: Plan, _subject: object) -> None:
     _require("number of refusals", sums["query_refused_total"], refused)
     _require("number of slow ones", sums["query_slow_total"], sum(it.took_s > 1 for it in records))
     if len(names) > labels + 1 or any(len(name.encode()) > 64 for name in names):
-        raise Violation("statistics: labels beyond their limits", str(names))
+        raise Violation(
+            "statistics: metric labels are too many or too long",
+            str(names),
+            key="statistics: labels beyond their limits",
+        )
 
 
 def _sums(records: list[Record]) -> tuple[float, ...]:

@@ -18,6 +18,7 @@ from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
 from fuzzfarm.targets.mysql_proxy.tap import LATE_S, Mishap, Way
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 POOL: Final = 2
@@ -75,7 +76,11 @@ async def _play(plan: list[list[Exchange]], rig: Rig) -> None:
     await _require_whole(rig, one_more=bool(stand.pool and stand.taps))
     for tap in stand.taps:
         if tap.most > stand.pool > 0:
-            raise Violation("stream: more connections than the pool may have", f"{tap.most}")
+            raise Violation(
+                "stream: the pool exceeds its connection limit",
+                f"{tap.most} connections were open, and the limit is {stand.pool}",
+                key="stream: more connections than the pool may have",
+            )
         while len(tap.open) > stand.pool:  # the rig reports a hang if this never ends
             await asyncio.sleep(0.001)
         for relay in tap.open:  # close idle connections, as a server would
@@ -118,6 +123,7 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     for tap in taps:
         tap.mishaps |= {mark.encode(): Mishap("answers", (), 0) for mark in marks}
         tap.gate.clear()
+    note("reads that probe the pool", marks)
     for client, mark in zip(clients, marks, strict=True):
         await client.send(wire.QUERY + query("one row", 1, mark)[0].encode())
     while taps and any(all(mark.encode() in tap.mishaps for tap in taps) for mark in marks):
@@ -146,6 +152,7 @@ async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> 
     for tap in rig.stand.taps:
         tap.mishaps[mark.encode()] = Mishap(way, exchange.cuts, exchange.percent)
     text, rows = query(exchange.shape, exchange.size, mark)
+    note("sent", text)
     if exchange.shape == "in a transaction":
         await client.rows("BEGIN")
     await client.send(wire.QUERY + text.encode(), exchange.cuts)
@@ -186,6 +193,16 @@ def query(shape: str, size: int, mark: str) -> tuple[str, tuple[Row, ...]]:
 def _judge(answer: Answer, mark: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
     told = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
     if set(_MARK.findall(told)) - {mark}:
-        raise Violation("stream: a client gets the reply to another query", f"{mark}: {told}")
+        raise Violation(
+            "stream: a client gets the reply to another query",
+            mark,
+            expected=rows,
+            actual=answer.error or answer.rows,
+        )
     if not (is_harmed and answer.error) and (answer.rows != rows or mark not in told):
-        raise Violation("stream: a reply is not what the server sent", f"{mark}: {told}")
+        raise Violation(
+            "stream: a reply is not what the server sent",
+            mark,
+            expected=rows,
+            actual=answer.error or answer.rows,
+        )

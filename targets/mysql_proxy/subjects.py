@@ -81,7 +81,7 @@ class _Theirs(Stand):
             if self._was_up and isinstance(error, OSError):
                 raise liveness.gone(server, error, Client.last_command) from None
             raise FarmError(
-                f"{server} does not let {login.user} in: {error.args[-1]}; "
+                f"cannot log in to {server} as {login.user}: {error.args[-1]};  "
                 f"start it, or correct [{attached_servers.TABLE}.NAME]"
             ) from None
 

@@ -65,7 +65,10 @@ class Tables:
         except ServerError as error:
             if error.code != LOCKED:
                 raise
-            raise Violation("mysql_proxy: a transaction is open that no client has") from None
+            raise Violation(
+                "mysql_proxy: a transaction stays open on the server without a client",
+                key="mysql_proxy: a transaction is open that no client has",
+            ) from None
         await self.replicate()
 
     async def replicate(self) -> None:
@@ -81,7 +84,7 @@ class Tables:
                         break
                 await asyncio.sleep(turn / 4000)
             else:
-                raise FarmError("a replica does not follow its primary: see SHOW REPLICA STATUS")
+                raise FarmError("a replica does not catch up; check SHOW REPLICA STATUS on it")
 
     def is_primary(self, server_id: bytes | None) -> bool:
         """Return whether a server ID is the primary's. Raise FarmError if the ID is unknown."""

@@ -64,13 +64,13 @@ def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
             is_own = False
         if not is_own or not peer.isidentifier():
             raise FarmError(
-                f"{word!r} is no node: write NAME=ADDRESS, such as a=127.1.0.1; the address is of"
-                " this machine, since nodes let everybody in"
+                f"{word!r} is not a valid node: write NAME=ADDRESS, such as a=127.1.0.1, with a"
+                " loopback address, because nodes accept any login"
             )
         peers[peer] = address
     if name not in peers or len({*peers.values()}) < len(words):
         told = " ".join(words)
-        raise FarmError(f"{told}: name {name!r} as well, and each node once, at its own address")
+        raise FarmError(f"invalid nodes {told}: include {name!r}, and repeat no name or address")
     return peers
 
 
@@ -86,20 +86,31 @@ def require_free(address: str, port: int) -> None:
                 probe.bind((address, number))
             except OSError as error:
                 raise FarmError(
-                    f"{address}:{number} cannot be had: {error.strerror}; end what listens there,"
-                    " or take another address"
+                    f"cannot bind {address}:{number}: {error.strerror}; stop what uses the port,"
+                    " or choose another address"
                 ) from None
 
 
 def main(arguments: Sequence[str]) -> int:
     """Run the node. Return the exit code: 0 after a signal to stop, and 2 for a usage error."""
     parser = argparse.ArgumentParser("fuzzfarm.targets.sqlite_cluster.server", description=__doc__)
-    parser.add_argument("name", help="the node that this process runs")
-    parser.add_argument("nodes", nargs="+", metavar="NAME=ADDRESS", help="all nodes")
-    parser.add_argument("--folder", type=pathlib.Path, required=True, help="its disk")
-    parser.add_argument("--port", type=int, default=MYSQL_PORT, help="for MySQL, on all nodes")
-    parser.add_argument("--founds", action="store_true", help="the cluster begins with this node")
-    parser.add_argument("--fault", default="", help="plant this bug")
+    parser.add_argument("name", help="run the node with this name")
+    parser.add_argument(
+        "nodes", nargs="+", metavar="NAME=ADDRESS", help="list all nodes of the cluster"
+    )
+    parser.add_argument(
+        "--folder", type=pathlib.Path, required=True, help="store the node's database here"
+    )
+    parser.add_argument(
+        "--port",
+        type=int,
+        default=MYSQL_PORT,
+        help="serve MySQL clients on this port, the same on all nodes",
+    )
+    parser.add_argument(
+        "--founds", action="store_true", help="start as a voting member of a new cluster"
+    )
+    parser.add_argument("--fault", default="", help="inject this bug")
     given = parser.parse_args(arguments)
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
     faults.plant(given.fault)

@@ -8,7 +8,7 @@ import math
 import re
 import time
 from collections.abc import Callable, Iterable
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.mysql.literals.cases import Thing
 from fuzzfarm.targets.mysql.literals.lexer import Lexer, Literal, NotALiteral, skip_blanks
@@ -24,17 +24,47 @@ CODECS: Final = {
 """The Python codecs that a client may use for a character set, where the names differ."""
 _CLOCK: Final = re.compile(rb"(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,6}))?")
 _DATE: Final = re.compile(rb"(\d{4})-(\d\d)-(\d\d)")
+_WORDING: Final = {
+    "that is no finite number": "that is not finite",
+    "object of a type that MySQL has not": "object of an unsupported type",
+    "Text": "subclass of str",
+    "Whole": "subclass of int",
+    "Real": "subclass of float",
+    "Octets": "subclass of bytes",
+    "name of a procedure": "procedure name",
+    "is not one literal": "is not written as exactly one SQL literal",
+    "has another value": "is written with the wrong value",
+    "is refused by": "is rejected with",
+    "does not come for each row": "is not sent for each row",
+    "goes on behind its end": "is followed by extra text",
+    "differs from what was written": "differs from the application's query",
+    "is no name": "is not written as a valid identifier",
+    "is another one": "is changed",
+}
+"""The wording for each phrase of a crash key that is not clear by itself."""
 Micros = int
 
 
 class Wrong(Exception):
     """The SQL text does not represent a value. `place` names the value, and `what` the problem."""
 
-    def __init__(self, place: str, what: str, detail: str = "") -> None:
+    def __init__(self, place: str, what: str, detail: str = "", **values: Any) -> None:
         super().__init__(f"{place} {what}")
         self.place = place
         self.what = what
         self.detail = detail
+        self.values = values
+        """The `expected` and `actual` values, if two values were compared."""
+        self.statements: list[bytes] = []
+        """The statements that the client sent, if they are known."""
+
+    @property
+    def summary(self) -> str:
+        """The wording for a report. `place` and `what` themselves are part of the crash key."""
+        text = f"{self.place} {self.what}"
+        for key, wording in _WORDING.items():
+            text = text.replace(key, wording)
+        return text
 
 
 def kind_of(value: object) -> str:
@@ -92,7 +122,7 @@ def read_value(value: object, lexer: Lexer, data: bytes, at: int, inside: str = 
         return _read_list(value, lexer, data, at, place)
     literal = _literal(lexer, data, at, place)
     if not _is(value, literal, lexer):
-        raise Wrong(place, "has another value", f"{value!r:.200} as {literal!r:.200}")
+        raise Wrong(place, "has another value", expected=value, actual=data[at : literal.end])
     return literal.end
 
 

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.mysql.memory import polite
+from fuzzfarm.targets.toolkit.notes import note
 
 PLUGINS: Final = (
     *(b"mysql_native_password", b"caching_sha2_password", b"sha256_password"),
@@ -60,6 +61,12 @@ def tokens(data: bytes) -> list[bytes]:
     return [piece for piece in pieces if piece]
 
 
+def _noted(data: bytes) -> bytes:
+    """Record the bytes that the server sends for a crash report, and return them."""
+    note("sent", data)
+    return data
+
+
 class Scripted:
     """The in-memory server that follows a script."""
 
@@ -81,6 +88,7 @@ class Scripted:
 
     def received(self, data: bytes) -> None:
         """Record bytes from the client: a command, or data that a step requested."""
+        note("received", data)
         self.sent += data
         for sequence, payload in self._packets.feed(data):
             self._sequence = sequence + 1
@@ -99,11 +107,11 @@ class Scripted:
             return b""
         if self._late:
             late, self._late = self._late, b""
-            return late
+            return _noted(late)
         if self._steps:
             step, variant = self._steps.pop(0)
-            return STEPS[step % len(STEPS)](self, variant)
-        return self._polite(0)
+            return _noted(STEPS[step % len(STEPS)](self, variant))
+        return _noted(self._polite(0))
 
     def _say(self, *payloads: bytes) -> bytes:
         data = bytearray()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
+import re
 import struct
 from collections.abc import Sequence
 from typing import Any, Final
@@ -170,8 +171,9 @@ def _first(outcome: Outcome, **parts: object) -> Outcome:
 )
 def test_a_wrong_client_is_caught(change: Any, oracle: str) -> None:
     """Whatever part of its story is wrong, the violation names it."""
-    with pytest.raises(Violation, match=oracle):
+    with pytest.raises(Violation) as raised:
         roundtrip.check(VALID, _wrong(change))
+    assert re.search(oracle, raised.value.oracle)
 
 
 def test_a_client_that_depends_on_the_cut_is_caught() -> None:
@@ -231,7 +233,9 @@ def test_only_the_reading_of_values_may_refuse_them() -> None:
             b"\xff".decode("ascii")
 
     subject = _fails(read_greeting)
-    with pytest.raises(Violation, match="UnicodeDecodeError for malformed packets"):
+    with pytest.raises(
+        Violation, match="malformed packets cause an undocumented UnicodeDecodeError"
+    ):
         packets.check(MALFORMED_DIALOG, subject)
     packets.check(
         MALFORMED_DIALOG, dataclasses.replace(subject, converts=frozenset({"read_greeting"}))

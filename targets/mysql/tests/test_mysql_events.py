@@ -145,9 +145,9 @@ def test_server_that_says_nothing_is_seen() -> None:
     """A login must be answered."""
     nothing = Heard(b"", (), True)
     silent = Server("silent", lambda _chunks, _answers: nothing, lambda _chunks: Asked(b"", ()))
-    with pytest.raises(Violation, match="a login is refused"):
+    with pytest.raises(Violation, match="a valid login is rejected"):
         commands.check(b"", silent)
-    with pytest.raises(Violation, match="a login is refused"):
+    with pytest.raises(Violation, match="a valid login is rejected"):
         session.check(b"", silent)
 
 

@@ -88,7 +88,7 @@ class _Library:
 def test_wrong_membership_is_seen() -> None:
     """A set is part of itself."""
     kind = gtids.Gtids(_Numbers, list, lambda _data: _Numbers(f"{SOMEONE}:1"), lambda _data: [])
-    with pytest.raises(Violation, match="part of a set"):
+    with pytest.raises(Violation, match="subset test for one server"):
         gtids.check(b"", _Library(kind))
 
 
@@ -125,7 +125,7 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
         peer.wanted = wanted
         return inner
 
-    with pytest.raises(Violation, match="later question"):
+    with pytest.raises(Violation, match="answer to an earlier query"):
         rogue.check(b"\0" + b"\0\0" * 2 + b"\x11\0", dataclasses.replace(subject, connect=careless))
 
 
@@ -152,7 +152,7 @@ def test_doubled_percent_signs_are_folded_in_every_part() -> None:
     """Also behind the rows of `executemany`."""
     data = bytes((0, 1 | 5 << 2)) + b"n"
     escape.check(data, reference())
-    with pytest.raises(Violation, match="differs from what was written"):
+    with pytest.raises(Violation, match="differs from the application's query"):
         escape.check(data, dataclasses.replace(reference(), percent="%%"))
 
 

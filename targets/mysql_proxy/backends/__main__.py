@@ -47,7 +47,7 @@ class Keeper:
         except MissingError as error:
             return str(error)
         except OSError as error:
-            return f"MariaDB has no folder: {error}; set TMPDIR"
+            return f"cannot create a folder for MariaDB: {error}; set TMPDIR to a writable folder"
         ports, pids = zip(*((one.port, one.pid) for one in servers.processes), strict=True)
         return dataclasses.asdict(Backends(ports, pids, NAME, servers.password, self._trouble))
 

@@ -91,7 +91,7 @@ class Servers:
             running = self._ask(self.processes[1].port, "SHOW SLAVE STATUS")["Slave_SQL_Running"]
         except pymysql.Error:
             return "killed"
-        return "" if running == "Yes" else "out of step"
+        return "" if running == "Yes" else "no longer replicating"
 
     def stop(self) -> None:
         """Kill the servers and remove their data."""
@@ -104,7 +104,7 @@ class Servers:
     def _full(self) -> MissingError:
         return MissingError(
             f"the disk of {self._folder.parents[1]} is full: MariaDB needs {ROOM_BYTES >> 20} MiB; "
-            "make room, or set TMPDIR"
+            "free some space, or set TMPDIR"
         )
 
     def _words(self, name: str, role: str) -> list[str]:

@@ -60,12 +60,12 @@ def backends() -> Backends:
             continue
         except TimeoutError:
             raise MissingError(
-                f"the process that keeps MariaDB did not answer in {ANSWER_S:.0f} s; run it again"
+                f"the MariaDB manager process did not answer in {ANSWER_S:.0f} s; try again"
             ) from None
         if isinstance(answer, str):
             raise MissingError(answer)
         return Backends(**answer)
-    raise MissingError("the process that keeps MariaDB does not start; 'fuzz doctor' may say why")
+    raise MissingError("the MariaDB manager process does not start; run 'fuzz doctor' to check why")
 
 
 def is_ours(connection: socket.socket) -> bool:

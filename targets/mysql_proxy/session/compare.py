@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -25,7 +26,18 @@ def require_same(said: str, proxied: Answer, direct: Answer) -> None:
     """
     for what, one, other in _aspects(proxied, direct):
         if one != other:
-            raise Violation(f"session: {what}", f"{one!r:.200}, directly {other!r:.200}; {said}")
+            raise Violation(
+                f"session: the proxy returns {_wording(what)}",
+                said,
+                key=f"session: {what}",
+                expected=other,
+                actual=one,
+            )
+
+
+def _wording(what: str) -> str:
+    """Return the wording for the name of a difference, which is part of the crash key."""
+    return re.sub(r"^other ", "different ", re.sub(r"^another ", "a different ", what))
 
 
 def _aspects(proxied: Answer, direct: Answer) -> Iterator[Difference]:

@@ -38,13 +38,21 @@ def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
         for before, word in itertools.pairwise(["", *all_words]):
             if word.startswith(HEALTHY) and before != word.replace(HEALTHY, "start "):
                 detail = f"{name}: {before}, {word}"
-                raise Violation("failover: a role does not become healthy once", detail)
+                raise Violation(
+                    "failover: a role is not logged as healthy exactly once after its start",
+                    detail,
+                    key="failover: a role does not become healthy once",
+                )
         roles = [role for verb, role, _ in told if verb == "start"]
         right = [f"{verb} {role}" for role in roles for verb in ("start", "stop")]
         again = any(old == new for old, new in itertools.pairwise(roles))
         if again or words not in (right, right[:-1]):  # the last role may not have stopped
             detail = f"{name}: {', '.join(words)}"
-            raise Violation("failover: a role does not stop and start once", detail)
+            raise Violation(
+                "failover: a role change is not logged as one stop and one start",
+                detail,
+                key="failover: a role does not stop and start once",
+            )
         for epoch in [epoch for _, role, epoch in told if epoch and role == "primary"]:
             if led.setdefault(epoch, name) != name:
                 detail = f"{led[epoch]} and {name} in epoch {epoch}"

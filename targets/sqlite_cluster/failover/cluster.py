@@ -83,12 +83,13 @@ class Cluster:
             self.within(START_S, functools.partial(node.ask, "SELECT 1"), "a node does not answer")
 
     def within(
-        self, limit_s: float, look: Callable[[], T | None], otherwise: str
+        self, limit_s: float, look: Callable[[], T | None], otherwise: str, *, key: str = ""
     ) -> tuple[T, float]:
         """Poll `look` until it returns a true value, and return that value and the elapsed seconds.
 
         Raise a Violation with the text `otherwise` if a poll after the limit still finds nothing.
         Raise MachineBusyError if the machine's load can explain the delay.
+        `key` replaces `otherwise` in the crash key.
         """
         began_s, deadline = time.monotonic(), machine_load.Deadline(limit_s, otherwise)
         while True:
@@ -97,7 +98,11 @@ class Cluster:
                 deadline.require_measured()
                 return found, took_s
             if deadline.is_over(took_s):
-                raise Violation(f"failover: {otherwise}", f"for more than {limit_s:.0f} s")
+                raise Violation(
+                    f"failover: {otherwise}",
+                    f"for more than {limit_s:.0f} s",
+                    key=f"failover: {key or otherwise}",
+                )
             time.sleep(LOOK_S)
 
     def watch(self, for_s: float, look: Callable[[], Sequence[str]], what: str) -> None:
@@ -148,7 +153,12 @@ class Cluster:
         acknowledged.
         """
         for key, value in rows.items():
-            self.within(WRITE_S, functools.partial(self._wrote, (key, value)), "nobody takes a row")
+            self.within(
+                WRITE_S,
+                functools.partial(self._wrote, (key, value)),
+                "no node accepts a write",
+                key="nobody takes a row",
+            )
             self.rows[key] = value
 
     def _wrote(self, row: tuple[str, str]) -> bool:
@@ -187,7 +197,12 @@ class Cluster:
 
         Raise Violation on timeout.
         """
-        return self.within(SPREAD_S, self.have_rows, "a row that counts is missing on a node")[1]
+        return self.within(
+            SPREAD_S,
+            self.have_rows,
+            "a committed row is missing on a node",
+            key="a row that counts is missing on a node",
+        )[1]
 
     # Invariants
 
@@ -197,7 +212,11 @@ class Cluster:
             with contextlib.suppress(pymysql.MySQLError):
                 node.ask("REPLACE INTO rows VALUES ('anybody', 'takes this')")
                 if "start primary" not in "".join(node.logs):
-                    raise Violation("failover: a replica takes a row", node.name)
+                    raise Violation(
+                        "failover: a replica accepts a write",
+                        node.name,
+                        key="failover: a replica takes a row",
+                    )
 
     def require_roles(self) -> int:
         """Return the number of role changes in the logs. Raise Violation if one is invalid."""

@@ -63,7 +63,11 @@ class Process:
             return
         if code == REFUSED:
             raise MissingError(f"node {self.name} does not start: {self._process.last_words(1)}")
-        raise Violation("failover: a node dies", f"{self.name}, with exit code {code}")
+        raise Violation(
+            "failover: a node exits unexpectedly",
+            f"{self.name}, with exit code {code}",
+            key="failover: a node dies",
+        )
 
     def connect(self) -> Any:
         """Return a new client connection. Raise `pymysql.MySQLError` if that fails."""

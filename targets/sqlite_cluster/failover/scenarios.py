@@ -40,9 +40,18 @@ def election(cluster: Cluster, _scale: float) -> str:
     cluster.start(*cluster.nodes, founds=True)
     _, agreed_s = cluster.within(AGREE_S, cluster.agree, "nodes do not see one another")
     cluster.require_read_only()
-    leader, elected_s = cluster.within(ELECT_S, cluster.leader, "there is not one primary")
+    leader, elected_s = cluster.within(
+        ELECT_S,
+        cluster.leader,
+        "the nodes do not agree on one primary",
+        key="there is not one primary",
+    )
     if leader is not cluster.nodes[0]:
-        raise Violation("failover: the first primary is not the lowest name", leader.name)
+        raise Violation(
+            "failover: the first primary is not the lowest name",
+            expected=cluster.nodes[0].name,
+            actual=leader.name,
+        )
     return (
         f"{len(cluster.nodes)} nodes agree after {agreed_s:.1f} s (limit {AGREE_S:g}),"
         f" {leader.name} leads {elected_s:.1f} s later (limit {ELECT_S:g})"
@@ -85,8 +94,8 @@ def failover(cluster: Cluster, scale: float) -> str:
     )
     return (
         f"{leader.name} leads {took_s:.1f} s after {old.name} died (limit {TAKE_OVER_S:g});"
-        f" {kept} rows kept ({kept_s:.1f} s), {len(cluster.rows) - kept} new ones on all"
-        f" survivors ({spread_s:.1f} s); {old.name} has all again after {back_s:.1f} s"
+        f" {kept} rows kept ({kept_s:.1f} s), {len(cluster.rows) - kept} new rows on all"
+        f" survivors ({spread_s:.1f} s); {old.name} caught up after {back_s:.1f} s"
     )
 
 
@@ -103,19 +112,25 @@ def minority(cluster: Cluster, scale: float) -> str:
     cluster.within(
         STEP_DOWN_S - (time.monotonic() - began_s),
         lambda: not cluster.primaries(),
-        "a primary goes on without most of the others",
+        "a primary without a majority does not step down",
+        key="a primary goes on without most of the others",
     )
     down_s = time.monotonic() - began_s
     cluster.watch(WATCH_S, cluster.primaries, "a minority elects a primary")
     for node in frozen:
         node.thaw()
     cluster.start(dead)
-    again, took_s = cluster.within(TAKE_OVER_S, cluster.leader, "there is not one primary")
+    again, took_s = cluster.within(
+        TAKE_OVER_S,
+        cluster.leader,
+        "the nodes do not agree on one primary",
+        key="there is not one primary",
+    )
     cluster.spread()
     return (
-        f"{leader.name} gives up {down_s:.1f} s after 3 of {len(cluster.nodes)} are away (limit"
-        f" {STEP_DOWN_S:g}), nobody leads for {WATCH_S:g} s; {again.name} leads {took_s:.1f} s"
-        f" after they are back (limit {TAKE_OVER_S:g})"
+        f"{leader.name} steps down {down_s:.1f} s after 3 of {len(cluster.nodes)} nodes fail (limit"
+        f" {STEP_DOWN_S:g}), no primary for {WATCH_S:g} s; {again.name} leads {took_s:.1f} s"
+        f" after they return (limit {TAKE_OVER_S:g})"
     )
 
 
@@ -126,7 +141,12 @@ def roles(cluster: Cluster, _scale: float) -> str:
     old.freeze()
     leader, _ = _next_leader(cluster)
     old.thaw()
-    cluster.within(TAKE_OVER_S, cluster.leader, "there is not one primary")
+    cluster.within(
+        TAKE_OVER_S,
+        cluster.leader,
+        "the nodes do not agree on one primary",
+        key="there is not one primary",
+    )
     cluster.within(
         SPREAD_S,
         lambda: are_healthy([node.logs[-1] for node in cluster.nodes]),
@@ -135,18 +155,28 @@ def roles(cluster: Cluster, _scale: float) -> str:
     changes = cluster.require_roles()
     if changes < 3:
         raise Violation("failover: a change of a role is not logged", f"{changes} of 3")
-    told = f"{changes} changes, each one stop, one start, and healthy once"
-    return f"{old.name} to {leader.name}: {told}"
+    told = f"{changes} role changes, each logged with one stop, one start and one healthy message"
+    return f"{leader.name} took over from {old.name}: {told}"
 
 
 def _begin(cluster: Cluster) -> Process:
     """Start all nodes and return the first primary."""
     cluster.start(*cluster.nodes, founds=True)
-    return cluster.within(TAKE_OVER_S, cluster.leader, "there is not one primary")[0]
+    return cluster.within(
+        TAKE_OVER_S,
+        cluster.leader,
+        "the nodes do not agree on one primary",
+        key="there is not one primary",
+    )[0]
 
 
 def _next_leader(cluster: Cluster) -> tuple[Process, float]:
-    return cluster.within(TAKE_OVER_S, cluster.leader, "nobody takes over from a primary")
+    return cluster.within(
+        TAKE_OVER_S,
+        cluster.leader,
+        "no node takes over from a failed primary",
+        key="nobody takes over from a primary",
+    )
 
 
 def _rows(name: str, scale: float) -> dict[str, str]:
@@ -161,4 +191,8 @@ def _require_doubt(node: Process) -> None:
         node.ask("REPLACE INTO rows VALUES ('alone', 'nobody else has this')")
     except pymysql.MySQLError:
         return
-    raise Violation("failover: a row counts that most nodes do not have", node.name)
+    raise Violation(
+        "failover: a write is acknowledged without a majority",
+        node.name,
+        key="failover: a row counts that most nodes do not have",
+    )

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.sqlite_cluster.machine.history import History
 from fuzzfarm.targets.sqlite_cluster.reference.node import Refused, Unknown
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
@@ -25,6 +26,14 @@ ALONE_S: Final = 25.0
 STEP_S: Final = 0.1
 """The virtual seconds between invariant checks in timing-sensitive phases."""
 NAMES: Final = "abcde"
+_WORDING: Final = {
+    "cluster: epochs have no end": "cluster: elections never stop",
+    "cluster: there is not one primary": "cluster: recovery does not end with exactly one primary",
+    "cluster: a node does not hear of all rows that count": "cluster: a node never catches up",
+    "cluster: a row is lost that was told to count": "cluster: an acknowledged row is lost",
+    "cluster: nodes have other rows for good": "cluster: the nodes' rows never converge",
+}
+"""The wording for each crash key of a cluster that does not recover."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -109,6 +118,7 @@ class Cluster:
         """Start a client's write of a new row to a host, unless the host is dead or paused."""
         if host.is_running and not host.is_paused:
             wish = Wish(f"k{len(self.wishes)}")
+            note("sent", f"write {wish.key} to {host.name}")
             self.wishes.append(wish)
             host.do(self.world.loop.create_task, self._write(self.nodes[host], wish))
 
@@ -122,6 +132,7 @@ class Cluster:
             pass
         else:
             wish.told = "counts"
+            note("acknowledged", wish.key)
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
         """Advance virtual time, and check the invariants after each step."""
@@ -129,9 +140,20 @@ class Cluster:
             step_s = min(seconds, step_s)
             self.world.run(step_s)
             seconds -= step_s
-            for host in self.running:
-                self._history.look(host, self.nodes[host])
-                self._look_for_company(host)
+            try:
+                for host in self.running:
+                    self._history.look(host, self.nodes[host])
+                    self._look_for_company(host)
+            except Violation:
+                self._note_nodes()
+                raise
+
+    def _note_nodes(self) -> None:
+        """Record the state of each running node for a crash report."""
+        for host in self.running:
+            node = self.nodes[host]
+            log = f"{node.database.applied} of {len(node.database.log)} entries committed"
+            note(f"node {host.name}", f"{node.role} in epoch {node.database.epoch}, {log}")
 
     def _look_for_company(self, host: Host) -> None:
         """Raise Violation if a node is still primary after `ALONE_S` seconds without a majority."""
@@ -142,7 +164,11 @@ class Cluster:
         ):
             self._alone_s.pop(host, None)
         elif now_s - self._alone_s.setdefault(host, now_s) > ALONE_S and host in self.primaries:
-            raise Violation("cluster: a primary goes on without most of the others", host.name)
+            raise Violation(
+                "cluster: a primary without a majority does not step down",
+                host.name,
+                key="cluster: a primary goes on without most of the others",
+            )
 
     def _meet(self, one: Host, other: Host) -> bool:
         """Return whether `other` is a different, active host that can exchange messages with
@@ -166,7 +192,9 @@ class Cluster:
         while steady_s < STEADY_S:
             found, before = self._wrong(), epochs
             if left_s <= 0:
-                raise Violation(*(found or ("cluster: epochs have no end", f"{max(epochs)}")))
+                key, detail = found or ("cluster: epochs have no end", f"epoch {max(epochs)}")
+                self._note_nodes()
+                raise Violation(_WORDING[key], detail, key=key)
             epochs = {node.database.epoch for node in self.nodes.values()}
             steady_s = steady_s + 1.0 if found is None and epochs == before else 0.0
             self.run(1.0)
@@ -174,11 +202,11 @@ class Cluster:
 
     def _wrong(self) -> tuple[str, str] | None:
         if len(self.primaries) != 1:
-            told = ", ".join(host.name for host in self.primaries) or "nobody"
-            return "cluster: there is not one primary", told
+            told = ", ".join(host.name for host in self.primaries) or "none"
+            return "cluster: there is not one primary", f"the primaries are: {told}"
         applied = {host.name: self.nodes[host].database.applied for host in self.hosts}
         if len(set(applied.values())) > 1:
-            return "cluster: a node does not hear of all rows that count", f"{applied}"
+            return "cluster: a node does not hear of all rows that count", f"applied: {applied}"
         counts = {wish.key for wish in self.wishes if wish.told == "counts"}
         rows = [self.nodes[host].database.rows() for host in self.hosts]
         for host, mine in zip(self.hosts, rows, strict=True):

@@ -45,7 +45,7 @@ class History:
             raise Violation("cluster: two primaries at once", told)
         vote = self._voted.setdefault((host, epoch), database.vote) if database.vote else ""
         if vote != database.vote:
-            told = f"{host.name} for {vote} and {database.vote} in epoch {epoch}"
+            told = f"{host.name} voted for {vote} and {database.vote} in epoch {epoch}"
             raise Violation("cluster: a node votes twice in an epoch", told)
         self._look_at_log(host, database)
 
@@ -60,9 +60,22 @@ class History:
         counted = database.log[: database.applied]
         both = min(len(counted), len(self._counted))
         if counted[:both] != self._counted[:both]:
-            raise Violation("cluster: nodes differ in rows that count", host.name)
+            at = next(at for at in range(both) if counted[at] != self._counted[at])
+            raise Violation(
+                "cluster: nodes disagree on committed entries",
+                f"entry {at + 1} on {host.name}",
+                expected=self._counted[at],
+                actual=counted[at],
+                key="cluster: nodes differ in rows that count",
+            )
         self._counted += counted[both:]
         for number, entry in enumerate(database.log, 1):
             if self._written.setdefault((entry.epoch, number), entry) != entry:
-                told = f"{host.name} has another entry {number} of epoch {entry.epoch}"
-                raise Violation("cluster: two rows of an epoch have the same place", told)
+                told = f"entry {number} of epoch {entry.epoch} on {host.name}"
+                raise Violation(
+                    "cluster: two different entries have the same epoch and log index",
+                    told,
+                    expected=self._written[entry.epoch, number],
+                    actual=entry,
+                    key="cluster: two rows of an epoch have the same place",
+                )

@@ -137,10 +137,10 @@ def test_who_breaks_the_protocol_is_told_and_others_are_served(
 def test_a_replica_that_takes_writes_is_noticed() -> None:
     with (
         faults.planted("replicas-take-writes"),
-        pytest.raises(Violation, match="failover: a replica takes a row") as found,
+        pytest.raises(Violation, match="failover: a replica accepts a write") as found,
     ):
         check(b"election 1", reference())
-    assert "start replica in epoch 0" in found.value.__notes__[0]
+    assert "start replica in epoch 0" in found.value.__notes__[-1]
 
 
 @pytest.mark.parametrize(("code", "error"), [(2, MissingError), (3, Violation)])
@@ -161,11 +161,14 @@ RIGHT = (
     ("logs", "said"),
     [
         ([RIGHT + "stop primary\n", RIGHT.replace("1", "2")], ""),
-        ([RIGHT + "start replica in epoch 2\n"], "does not stop and start once"),
-        ([RIGHT + "stop primary\nstart primary in epoch 2\n"], "does not stop and start once"),
-        ([RIGHT + "stop primary\nstop primary\n"], "does not stop and start once"),
-        ([RIGHT + "healthy primary\n"], "does not become healthy once"),
-        ([RIGHT + "stop primary\nhealthy primary\n"], "does not become healthy once"),
+        ([RIGHT + "start replica in epoch 2\n"], "not logged as one stop and one start"),
+        (
+            [RIGHT + "stop primary\nstart primary in epoch 2\n"],
+            "not logged as one stop and one start",
+        ),
+        ([RIGHT + "stop primary\nstop primary\n"], "not logged as one stop and one start"),
+        ([RIGHT + "healthy primary\n"], "not logged as healthy exactly once"),
+        ([RIGHT + "stop primary\nhealthy primary\n"], "not logged as healthy exactly once"),
         ([RIGHT, RIGHT], "an epoch has two primaries: a and b in epoch 1"),
     ],
 )
@@ -182,10 +185,10 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
 @pytest.mark.parametrize(
     ("words", "said"),
     [
-        (["a", "a=10.0.0.1"], "'a=10.0.0.1' is no node: write NAME=ADDRESS"),
-        (["a", "a"], "'a' is no node"),
-        (["a", "b=127.1.0.1"], "name 'a' as well"),
-        (["a", "a=127.1.0.1", "b=127.1.0.1"], "each node once, at its own address"),
+        (["a", "a=10.0.0.1"], "'a=10.0.0.1' is not a valid node: write NAME=ADDRESS"),
+        (["a", "a"], "'a' is not a valid node"),
+        (["a", "b=127.1.0.1"], "include 'a'"),
+        (["a", "a=127.1.0.1", "b=127.1.0.1"], "repeat no name or address"),
     ],
 )
 def test_a_node_says_in_a_line_what_is_wrong_with_its_words(
@@ -203,7 +206,7 @@ def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp
         port = other.getsockname()[1]
         words = ["a", "a=127.1.0.1", "--folder", str(tmp_path), "--port", str(port)]
         assert server.main(words) == 2
-    assert f"127.1.0.1:{port} cannot be had: Address already in use" in capsys.readouterr().err
+    assert f"cannot bind 127.1.0.1:{port}: Address already in use" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("data", [b"calm 1", b"rows 0", b"rows x", b"\xff"])
@@ -222,10 +225,10 @@ def test_the_reference_stands_it(name: str) -> None:
 @pytest.mark.parametrize(
     ("fault", "scenario", "said"),
     [
-        ("leads-a-minority", "minority", "goes on without most of the others"),
+        ("leads-a-minority", "minority", "without a majority does not step down"),
         ("needs-no-votes", "minority", "a minority elects a primary"),
-        ("acknowledges-early", "failover", "a row that counts is missing"),
-        ("leaves-gaps", "failover", "a row that counts is missing"),
+        ("acknowledges-early", "failover", "a committed row is missing"),
+        ("leaves-gaps", "failover", "a committed row is missing"),
     ],
 )
 def test_a_planted_fault_is_noticed(fault: str, scenario: str, said: str) -> None:
