@@ -18,7 +18,6 @@ from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
 from fuzzfarm.targets.mysql_proxy.tap import LATE_S, Mishap, Way
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 POOL: Final = 2
@@ -123,7 +122,6 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     for tap in taps:
         tap.mishaps |= {mark.encode(): Mishap("answers", (), 0) for mark in marks}
         tap.gate.clear()
-    note("reads that probe the pool", marks)
     for client, mark in zip(clients, marks, strict=True):
         await client.send(wire.QUERY + query("one row", 1, mark)[0].encode())
     while taps and any(all(mark.encode() in tap.mishaps for tap in taps) for mark in marks):
@@ -152,7 +150,6 @@ async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> 
     for tap in rig.stand.taps:
         tap.mishaps[mark.encode()] = Mishap(way, exchange.cuts, exchange.percent)
     text, rows = query(exchange.shape, exchange.size, mark)
-    note("sent", text)
     if exchange.shape == "in a transaction":
         await client.rows("BEGIN")
     await client.send(wire.QUERY + text.encode(), exchange.cuts)

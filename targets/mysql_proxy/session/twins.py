@@ -18,7 +18,6 @@ from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session import statements as said
 from fuzzfarm.targets.mysql_proxy.session.compare import require_same
 from fuzzfarm.targets.toolkit import custom_coverage
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _WRITES: Final = re.compile(r"(?:INTO|UPDATE) \{t\} ", re.IGNORECASE)
@@ -96,7 +95,6 @@ class Twins:
 
     async def prepare(self, text: str) -> Prepared | None:
         """Prepare a statement on both sides. Return None if it is rejected."""
-        note(f"client {self._names[0]['me']} prepared", lambda: self.spelled(text))
         numbers, answers = [], []
         self._may_be_bound = True
         for side, client in enumerate(self.sides):
@@ -157,7 +155,6 @@ class Twins:
             self._writers.clear()
         writes = bool(_WRITES.search(text))
         self._rig.tables.is_changed |= writes
-        note(f"client {self._names[0]['me']} sent", commands[0])
         proxied, direct = [await it.ask(one) for it, one in zip(self.sides, commands, strict=True)]
         status = self.sides[1].status
         custom_coverage.reach(text[:24], status & 3, direct.error is None)

@@ -7,9 +7,10 @@ import pytest
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.mysql.tests.dialogs import ROWS, dialog, table
 from fuzzfarm.targets.mysql_proxy import parts, statistics
 from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PIECES = (
@@ -62,6 +63,19 @@ def test_a_fault_is_seen(fault, check, given):
     check(given, None)
     with faults.planted(fault), pytest.raises(Violation):
         check(given, None)
+
+
+def test_a_finding_notes_the_packets_of_the_reply():
+    packets, lines = [*table(*ROWS)], []
+    notes.record_with(lines.append)
+    try:
+        with faults.planted("ends-at-columns"), pytest.raises(Violation) as raised:
+            parts.packets(dialog(*packets), None)
+    finally:
+        notes.record_with(None)
+    assert lines == [f"sent: {packets!r}"]
+    assert raised.value.oracle == "packets: a reply ends elsewhere"
+    assert str(raised.value).endswith(f"expected: {len(packets)}\n  actual:   4")
 
 
 def test_without_mariadb_the_rest_runs(monkeypatch, tmp_path):

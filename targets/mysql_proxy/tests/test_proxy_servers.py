@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql_proxy.session import statements as said
 from fuzzfarm.targets.mysql_proxy.session.steps import machine
 from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
 from fuzzfarm.targets.tests.machines import run
-from fuzzfarm.targets.toolkit import faults, notes, remarks
+from fuzzfarm.targets.toolkit import faults, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -95,24 +95,6 @@ def test_a_few_steps_show_each_fault_and_pass_without_it(rig, name):
     play(rig, name)
     with faults.planted(name), pytest.raises(Violation):
         play(rig, name)
-
-
-@pytest.mark.parametrize(
-    ("name", "line"),
-    [
-        ("comment-refused", "client 1 sent: b'\\x03/* nothing */'"),
-        ("ends-at-columns", 'sent: "SELECT /* mark-00-00 */'),
-    ],
-)
-def test_a_finding_notes_what_was_sent(rig, name, line):
-    lines = []
-    notes.record_with(lines.append)
-    try:
-        with faults.planted(name), pytest.raises(Violation):
-            play(rig, name)
-    finally:
-        notes.record_with(None)
-    assert any(it.startswith(line) for it in lines), lines
 
 
 def test_a_result_before_an_error_is_not_the_id_of_a_server(rig):

@@ -8,7 +8,6 @@ from typing import Any, Final
 
 from fuzzfarm.targets.sqlite_cluster.machine.history import History
 from fuzzfarm.targets.sqlite_cluster.reference.node import Refused, Unknown
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
@@ -118,7 +117,6 @@ class Cluster:
         """Start a client's write of a new row to a host, unless the host is dead or paused."""
         if host.is_running and not host.is_paused:
             wish = Wish(f"k{len(self.wishes)}")
-            note("sent", f"write {wish.key} to {host.name}")
             self.wishes.append(wish)
             host.do(self.world.loop.create_task, self._write(self.nodes[host], wish))
 
@@ -132,7 +130,6 @@ class Cluster:
             pass
         else:
             wish.told = "counts"
-            note("acknowledged", wish.key)
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
         """Advance virtual time, and check the invariants after each step."""
@@ -144,16 +141,18 @@ class Cluster:
                 for host in self.running:
                     self._history.look(host, self.nodes[host])
                     self._look_for_company(host)
-            except Violation:
-                self._note_nodes()
+            except Violation as violation:
+                violation.add_note(self._states())
                 raise
 
-    def _note_nodes(self) -> None:
-        """Record the state of each running node for a crash report."""
-        for host in self.running:
-            node = self.nodes[host]
-            log = f"{node.database.applied} of {len(node.database.log)} entries committed"
-            note(f"node {host.name}", f"{node.role} in epoch {node.database.epoch}, {log}")
+    def _states(self) -> str:
+        """Return one line with the state of each running node, for a crash report."""
+        nodes = [(host.name, self.nodes[host]) for host in self.running]
+        return "\n".join(
+            f"{name}: {node.role} in epoch {node.database.epoch},"
+            f" {node.database.applied} of {len(node.database.log)} entries committed"
+            for name, node in nodes
+        )
 
     def _look_for_company(self, host: Host) -> None:
         """Raise Violation if a node is still primary after `ALONE_S` seconds without a majority."""
@@ -193,8 +192,9 @@ class Cluster:
             found, before = self._wrong(), epochs
             if left_s <= 0:
                 key, detail = found or ("cluster: epochs have no end", f"epoch {max(epochs)}")
-                self._note_nodes()
-                raise Violation(_WORDING[key], detail, key=key)
+                violation = Violation(_WORDING[key], detail, key=key)
+                violation.add_note(self._states())
+                raise violation
             epochs = {node.database.epoch for node in self.nodes.values()}
             steady_s = steady_s + 1.0 if found is None and epochs == before else 0.0
             self.run(1.0)

@@ -8,7 +8,7 @@ from fuzzfarm.targets.sqlite_cluster.machine import machine
 from fuzzfarm.targets.sqlite_cluster.reference.faults import FAULTS
 from fuzzfarm.targets.sqlite_cluster.subjects import reference
 from fuzzfarm.targets.tests import machines
-from fuzzfarm.targets.toolkit import faults, notes
+from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FIRST = {"number": 0}
@@ -55,18 +55,14 @@ def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
         play(name)
 
 
-def test_a_finding_notes_the_writes_and_the_state_of_each_node() -> None:
-    lines: list[str] = []
-    notes.record_with(lines.append)
-    try:
-        with faults.planted("acknowledges-early"), pytest.raises(Violation) as raised:
-            play("acknowledges-early")
-    finally:
-        notes.record_with(None)
+def test_a_finding_shows_the_state_of_each_node() -> None:
+    with faults.planted("acknowledges-early"), pytest.raises(Violation) as raised:
+        play("acknowledges-early")
     assert raised.value.oracle == "cluster: a row is lost that was told to count"
     assert str(raised.value).startswith("cluster: an acknowledged row is lost: k0")
-    assert lines[:2] == ["sent: 'write k0 to a'", "acknowledged: 'k0'"]
-    assert [line.partition(":")[0] for line in lines[2:]] == ["node a", "node b", "node c"]
+    states = raised.value.__notes__[-1].splitlines()
+    assert [line.partition(":")[0] for line in states] == ["a", "b", "c"]
+    assert sum(": primary in epoch 2, " in line for line in states) == 1
 
 
 def test_the_reference_survives() -> None:
