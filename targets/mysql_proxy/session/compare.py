@@ -1,7 +1,8 @@
-"""Differences between a reply through the proxy and that on a direct connection."""
+"""Compares a reply through the proxy with the reply on a direct connection."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -15,15 +16,28 @@ FLAGS: Final = {
     wire.AUTOCOMMIT: "autocommit",
     wire.NO_ESCAPES: "backslashes",
 }
-"""Bits of a status that clients act on."""
+"""The status flags that clients depend on."""
 Difference = tuple[str, object, object]
 
 
 def require_same(said: str, proxied: Answer, direct: Answer) -> None:
-    """Violation, named by the first thing that differs in the replies to what was `said`."""
+    """Raise a Violation named after the first difference between the replies to the statement
+    `said`.
+    """
     for what, one, other in _aspects(proxied, direct):
         if one != other:
-            raise Violation(f"session: {what}", f"{one!r:.200}, directly {other!r:.200}; {said}")
+            raise Violation(
+                f"session: the proxy returns {_wording(what)}",
+                said,
+                key=f"session: {what}",
+                expected=other,
+                actual=one,
+            )
+
+
+def _wording(what: str) -> str:
+    """Return the wording for the name of a difference, which is part of the crash key."""
+    return re.sub(r"^other ", "different ", re.sub(r"^another ", "a different ", what))
 
 
 def _aspects(proxied: Answer, direct: Answer) -> Iterator[Difference]:
