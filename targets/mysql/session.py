@@ -1,15 +1,15 @@
-"""Check: a server's session remembers what was set, and answers what servers answer by themselves.
+"""The check `session`: a server keeps session state and answers built-in queries correctly.
 
-An input is decisions (`binlog/choices.py`): a talk of statements, each with its answer. What is no
-affair of the library reaches its user's session, as it was written. A server may refuse what it
-says that it does not support.
+An input is a sequence of decisions (`binlog/choices.py`) that describes statements and their
+expected answers. Statements that the library does not handle itself must reach the application
+unchanged. A server may reject a statement as unsupported.
 """
 
 from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.commands import Replies
@@ -17,26 +17,30 @@ from fuzzfarm.targets.mysql.memory.polite import Packets, packet
 from fuzzfarm.targets.mysql.mimic.questions import OPEN, Question, Row, draw_questions
 from fuzzfarm.targets.mysql.mimic.server import Asked, Reached, Server
 from fuzzfarm.targets.mysql.mimic.talks import PLUGIN_AUTH, PROTOCOL_41, SECURE_CONNECTION
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 USER: Final = "someone"
 NOT_KNOWN: Final = (1193, 1235)
-"""Errors for a variable that there is not, and for what is not supported yet."""
+"""The error codes for an unknown variable and for an unsupported feature."""
 
 OTHER_PARSER: Final = b"module 'sqlglot."
-"""In the error of an old release that is beside a later parser than its own."""
+"""Part of the error message of an old release that runs with a newer sqlglot than it supports."""
 
 
 def check(data: bytes, subject: Server) -> None:
-    """Violation when an answer is wrong or missing, or a statement reaches the user changed."""
+    """Raise Violation if an answer is wrong or missing, or a statement reaches the application
+    changed.
+    """
     questions = draw_questions(Choices(data), USER)
     if not questions:
         return
+    note("sent", lambda: [it.text or f"COM_INIT_DB {it.database}" for it in questions])
     _require(questions, subject.ask((b"".join(_packets(questions)),)))
 
 
 def _packets(questions: tuple[Question, ...]) -> Iterator[bytes]:
-    """All that the client sends."""
+    """Yield the login packet and one packet for each command."""
     flags = PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     head = flags.to_bytes(4, "little") + (1 << 24).to_bytes(4, "little") + b"\x2d" + bytes(23)
     yield packet(1, head + USER.encode() + b"\0\0mysql_native_password\0")
@@ -50,13 +54,18 @@ def _packets(questions: tuple[Question, ...]) -> Iterator[bytes]:
 def _require(questions: tuple[Question, ...], asked: Asked) -> None:
     packets = Packets().feed(asked.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
-        raise Violation("session: a login is refused", repr(asked.sent[-200:]))
+        raise Violation(
+            "session: a valid login is rejected",
+            repr(asked.sent[-200:]),
+            key="session: a login is refused",
+        )
     replies = Replies(packets[2:], eof=True)
     reached = iter(asked.reached)
     for question in questions:
         code = replies.error_code()
         if code in NOT_KNOWN or (code and OTHER_PARSER in replies.left[0][1]):
-            # It says what it does not know; what its session remembers is then open.
+            # The server reports an unsupported feature, so its session state is unspecified from
+            # here.
             return
         if code:
             raise Violation(
@@ -69,22 +78,38 @@ def _require(questions: tuple[Question, ...], asked: Asked) -> None:
             _require_answer(question, replies)
         except (IndexError, KeyError, struct.error, ValueError) as error:
             raise Violation(
-                f"session: {question.name}: an answer that is cut or wrong", f"{error}"
+                f"session: {question.name}: the reply is truncated or malformed",
+                f"{error}",
+                key=f"session: {question.name}: an answer that is cut or wrong",
             ) from None
     if next(reached, None) is not None:
-        raise Violation("session: a statement reaches the user that is none of the user's")
+        raise Violation(
+            "session: a built-in query is passed on to the application",
+            key="session: a statement reaches the user that is none of the user's",
+        )
 
 
 def _require_reached(question: Question, reached: Reached | None) -> None:
     if reached is None or reached.sql != question.text:
-        raise Violation(f"session: {question.name} does not reach the user", question.text)
+        raise Violation(
+            f"session: {question.name} does not reach the application",
+            question.text,
+            key=f"session: {question.name} does not reach the user",
+        )
     if not reached.faithful:
-        raise Violation(f"session: {question.name} reaches the user changed", question.text)
+        raise Violation(
+            f"session: {question.name} is changed before it reaches the application",
+            question.text,
+            key=f"session: {question.name} reaches the user changed",
+        )
     for name, value in question.within.items():
         if name in reached.variables and reached.variables[name] != value:
             raise Violation(
-                f"session: {question.name} is not heeded",
-                f"{question.text}: {name} is {reached.variables[name]!r}",
+                f"session: {question.name} is ignored",
+                f"{name} during {question.text}",
+                expected=value,
+                actual=reached.variables[name],
+                key=f"session: {question.name} is not heeded",
             )
 
 
@@ -98,9 +123,14 @@ def _require_answer(question: Question, replies: Replies) -> None:
     else:
         good = len(found) == len(question.rows) and all(map(_same, question.rows, found))
     if not good:
+        # A predicate has no rows that could be shown as expected.
+        values: dict[str, Any] = {} if question.test else {"expected": question.rows}
         raise Violation(
-            f"session: {question.name}: another answer",
-            f"{question.text}: {found!r:.200}, expected {question.rows!r:.200}",
+            f"session: {question.name} returns the wrong rows",
+            question.text,
+            actual=found,
+            **values,
+            key=f"session: {question.name}: another answer",
         )
 
 

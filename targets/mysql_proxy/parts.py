@@ -1,4 +1,6 @@
-"""The checks `packets`, `classify` and `digests`: parts of the reference that need no server."""
+"""The checks `packets`, `classify` and `digests`, which test parts of the reference without a
+server.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +20,7 @@ from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
 from fuzzfarm.targets.sql.digests import digest
 from fuzzfarm.targets.sql.reference import Normalizer
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _KINDS: Final = {
@@ -46,11 +49,14 @@ _normalizer = functools.cache(Normalizer)
 
 
 def packets(data: bytes, _subject: object) -> None:
-    """Violation when the proxy ends a reply elsewhere than a second reading of the protocol does;
-    whatever it raises but ProtocolError escapes."""
+    """Raise Violation if the proxy and the independent parser disagree on where a reply ends.
+
+    Any exception except ProtocolError propagates.
+    """
     dialog = Dialog.read(bytes(4) + data[4:])
     if dialog.large:
         return
+    note("sent", lambda: [*map(grown, dialog.packets)])
     reply, taken = Reply(QUERY), 0
     for payload in map(grown, dialog.packets):
         for parse in (parse_response, parse_change):
@@ -62,12 +68,19 @@ def packets(data: bytes, _subject: object) -> None:
             taken += 1
     for first in scan.replies(dialog, 0)[:1]:
         if first.complete and (not reply.is_over or taken != first.end):
-            raise Violation("packets: a reply ends elsewhere", f"{taken} of {first.end} packets")
+            raise Violation(
+                "packets: the proxy ends a reply after the wrong number of packets",
+                expected=first.end,
+                actual=taken if reply.is_over else "no end",
+                key="packets: a reply ends elsewhere",
+            )
 
 
 @st.composite
 def statements(draw: st.DrawFn) -> tuple[str, str]:
-    """A statement whose texts and comments have words that mean something, and what it does."""
+    """Draw a statement with misleading keywords in its strings and comments, and return it with its
+    true effect.
+    """
     words = st.lists(st.sampled_from(_WORDS), max_size=3).map(" ".join)
     gaps = st.sampled_from((" ", "\n", "\t ", " /* {} */ ", " -- {}\n", " # {}\n"))
     plain, text = draw(st.sampled_from(tuple(_KINDS))), ""
@@ -79,20 +92,27 @@ def statements(draw: st.DrawFn) -> tuple[str, str]:
 
 
 def classify(statement: tuple[str, str], _subject: object) -> None:
-    """Violation when a statement is taken for another kind."""
+    """Raise Violation if the proxy misclassifies the effect of a statement."""
     text, expected = statement
     effect = effect_of(text.encode())
     found = next((it for it in ("reads", "pins", "writes") if getattr(effect, it)), "does nothing")
     if found != expected:
         raise Violation(
-            f"classify: a statement that {expected} is taken for one that {found}", text
+            f"classify: a statement that {expected} is classified as one that {found}",
+            text,
+            key=f"classify: a statement that {expected} is taken for one that {found}",
         )
 
 
 def digests(data: bytes, _subject: object) -> None:
-    """Violation when the proxy's digest is not that of the reference of target `sql`."""
+    """Raise Violation if the proxy's digest differs from that of the `sql` target's reference."""
     effect_of(data)
     text = data.decode("utf-8", "replace")
     found, expected = digest(text), _normalizer().digest(text)
     if found != expected:
-        raise Violation("digests: not that of target sql", f"{found!r}, expected {expected!r}")
+        raise Violation(
+            "digests: a digest differs from that of the sql target's reference",
+            expected=expected,
+            actual=found,
+            key="digests: not that of target sql",
+        )

@@ -1,4 +1,4 @@
-"""Adapters of asyncio clients, for the check `cancel`."""
+"""Adapters that let the `cancel` check drive asyncio clients."""
 
 from __future__ import annotations
 
@@ -6,10 +6,14 @@ import importlib
 from typing import Any
 
 from fuzzfarm.targets.resp.cancel import AsyncClient
+from fuzzfarm.targets.toolkit.notes import note
 
 
 def redis_asyncio() -> AsyncClient:
-    """The asyncio client of redis-py: pooled, or on a single connection; alone or in pipelines."""
+    """Return the adapter for the asyncio client of redis-py.
+
+    The client uses a pool or a single connection, and sends single commands or pipelines.
+    """
     module = importlib.import_module("redis.asyncio")
     errors = importlib.import_module("redis.exceptions")
 
@@ -19,6 +23,7 @@ def redis_asyncio() -> AsyncClient:
             options["max_connections"] = 1
         if way & 2:
             options["health_check_interval"] = 1
+        note("client options", options)
         return module.Redis(host=host, port=port, **options)
 
     async def echo(client: Any, values: list[bytes], pipelined: bool) -> list[bytes]:

@@ -1,4 +1,4 @@
-"""Check: two implementations read the same frames from the same bytes, and refuse the same."""
+"""The `differential` check: two parsers return the same frames and reject the same input."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from fuzzfarm.targets.resp.differences import comparable, repeated_keys
 from fuzzfarm.targets.resp.implementation import Implementation, Outcome, modes, run
 from fuzzfarm.targets.resp.scan import Unit, scan
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ADAPTERS: Final[dict[str, Callable[[], Implementation]]] = {
@@ -39,16 +40,21 @@ PAIRS: Final = (
     ("hiredis", "reference-resp3"),
     ("fakeredis", "reference"),
 )
-"""Left must agree with right; a run with a subject looks at the pairs that have it at the left."""
+"""Pairs of a subject and a baseline. A run compares its subject with each of its baselines."""
 KINDS: Final = {
     **{43: "simple", 45: "error", 58: "integer", 36: "bulk", 42: "array", 95: "null", 44: "double"},
     **{35: "boolean", 40: "big number", 33: "bulk error", 61: "verbatim", 37: "map", 126: "set"},
     **{62: "push", 124: "attribute"},
 }
+_SUBJECT_DOES: Final = {"accepts": "accepts", "refuses": "rejects", "waits": "waits for more of"}
+_BASELINE_DOES: Final = {**_SUBJECT_DOES, "waits": "considers incomplete"}
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a pair disagrees; anything undocumented that the subject raises escapes."""
+    """Raise Violation if the subject disagrees with one of its baselines.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for left in modes(subject, data):
         partners = [right for name, right in PAIRS if name == left.name]
         if not partners:
@@ -62,7 +68,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 @functools.cache
 def partner(name: str) -> Implementation | None:
-    """The implementation to compare with; None: it is not installed."""
+    """Return the baseline parser with this name, or None if it is not installed."""
     try:
         return ADAPTERS[name]()
     except ImportError:
@@ -79,10 +85,11 @@ def _compare(data: bytes, units: list[Unit], left: Implementation, right: Implem
         return
     if count < len(units):
         data = data[: units[count].start]
+        note(f"sent to {left.name} and {right.name}", data)
     ours = run(left, (data,))
     try:
         theirs = run(right, (data,))
-    except Exception:  # the partner's own faults are found where it is the subject
+    except Exception:  # a crash of the baseline is found when it is fuzzed as the subject
         return
     _require_equal(ours, theirs, units[:count], left, right)
 
@@ -100,28 +107,40 @@ def _require_equal(
         repeated = number < len(units) and repeated_keys(units[number])
         kinds = "in a map of equal keys" if repeated else f"{seen[at][0]} for {expected[at][0]}"
         raise Violation(
-            f"{pair}: another value: {kinds}",
-            f"{_short(seen[at])} for {_short(expected[at])}, item {at} of frame {number}",
+            f"differential: {left.name} returns a different value than {right.name}"
+            + (" for a map with duplicate keys" if repeated else ""),
+            f"item {at} of frame {number}",
+            key=f"{pair}: another value: {kinds}",
+            expected=expected[at],
+            actual=seen[at],
         )
     verdicts = (_verdict(ours, theirs), _verdict(theirs, ours))
     if verdicts[0] != verdicts[1]:
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]
+        cause = _cause(unit, ours, theirs)
         raise Violation(
-            f"{pair}: {verdicts[0]} where the other {verdicts[1]}: {_cause(unit, ours, theirs)}",
-            f"{ours.error!r} after {len(ours.frames)} frames, "
-            f"{theirs.error!r} after {len(theirs.frames)} frames",
+            f"differential: {left.name} {_SUBJECT_DOES[verdicts[0]]} a frame "
+            f"that {right.name} {_BASELINE_DOES[verdicts[1]]}",
+            unit.refusal or ours.error or theirs.error or f"the frame type is {cause}",
+            key=f"{pair}: {verdicts[0]} where the other {verdicts[1]}: {cause}",
+            expected=theirs,
+            actual=ours,
         )
 
 
 def _verdict(outcome: Outcome, other: Outcome) -> str:
-    """What it did where the frames of both ended."""
+    """Return whether a parser accepts, rejects or waits after the frames that both returned."""
     if len(outcome.frames) > len(other.frames):
         return "accepts"
     return "refuses" if outcome.error is not None else "waits"
 
 
 def _cause(unit: Unit, ours: Outcome, theirs: Outcome) -> str:
-    """What it is about, in few distinct words: the contract's refusal, else theirs, else a kind."""
+    """Return a short cause of the disagreement for the crash key.
+
+    It is the contract's reason to reject the frame, or else a parser's error, or else the frame
+    type.
+    """
     if unit.refusal:
         reason = unit.refusal.partition(":")[0]
         return f"{reason}, {KINDS.get(unit.tokens[-1].kind, 'no type')}"
@@ -129,8 +148,3 @@ def _cause(unit: Unit, ours: Outcome, theirs: Outcome) -> str:
         if outcome.error is not None and len(outcome.frames) <= len(other.frames):
             return re.split(r"[:'\"\d]", outcome.error, maxsplit=1)[0].strip(" ,")
     return KINDS.get(unit.tokens[0].kind, "no type")
-
-
-def _short(item: tuple[str, object]) -> str:
-    text = repr(item)
-    return text if len(text) <= 120 else f"{text[:120]}…"

@@ -1,4 +1,5 @@
-"""Check: only the documented error, limits exact, and costs linear in the bytes received."""
+"""The `parse` check: a parser raises only documented errors, keeps its limits and scales
+linearly."""
 
 from __future__ import annotations
 
@@ -10,11 +11,14 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_ERROR_TEXT = 256
-"""Characters of the longest error text that is fit to be sent to a peer."""
+"""The maximum length, in characters, of an error message that a server sends to a client."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a promise is broken; anything undocumented that the subject raises escapes."""
+    """Raise Violation if the subject's frames, errors or resource use break the contract.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for variant in modes(subject, data):
         _check(data, variant)
 
@@ -35,10 +39,16 @@ def _check(data: bytes, subject: Implementation) -> None:
 
 def _require_harmless(error: str) -> None:
     if "\r" in error or "\n" in error:
-        raise Violation("parse: the error text repeats a line end of the input", repr(error[:200]))
+        raise Violation(
+            "parse: the error message contains an unescaped CR or LF from the input",
+            repr(error[:200]),
+            key="parse: the error text repeats a line end of the input",
+        )
     if len(error) > MAX_ERROR_TEXT:
         raise Violation(
-            "parse: the error text repeats the input without bound", f"{len(error)} characters"
+            "parse: the error message quotes too much of the input",
+            f"{len(error)} characters, but the limit is {MAX_ERROR_TEXT}",
+            key="parse: the error text repeats the input without bound",
         )
 
 
@@ -49,19 +59,27 @@ def _require_verdict(subject: Implementation, outcome: Outcome, units: list[Unit
         complete -= 1
         refusal = units[-1].refusal
     if refusal and outcome.error is None:
-        raise Violation(f"parse: accepts what must be refused: {_reason(refusal)}", refusal)
+        raise Violation(
+            "parse: the parser accepts invalid input",
+            f"expected the error {refusal!r}",
+            key=f"parse: accepts what must be refused: {_reason(refusal)}",
+        )
     if outcome.error is not None and not refusal:
-        raise Violation("parse: refuses what must be accepted", outcome.error)
+        raise Violation(
+            "parse: the parser rejects valid input",
+            outcome.error,
+            key="parse: refuses what must be accepted",
+        )
     if len(outcome.frames) != complete:
         raise Violation(
-            "parse: wrong number of frames", f"{len(outcome.frames)}, expected {complete}"
+            "parse: wrong number of frames", expected=complete, actual=len(outcome.frames)
         )
     if refusal and subject.states_reasons and not str(outcome.error).startswith(refusal):
         raise Violation(
-            f"parse: wrong error text: {_reason(refusal)}", f"{outcome.error}, expected {refusal}"
+            f"parse: wrong error text: {_reason(refusal)}", expected=refusal, actual=outcome.error
         )
 
 
 def _reason(refusal: str) -> str:
-    """The refusal without what comes from the input."""
+    """Return the reason for a rejection without the part that quotes the input."""
     return refusal.partition(":")[0]

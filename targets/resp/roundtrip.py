@@ -1,4 +1,4 @@
-"""Check: what an encoder writes, the parser reads back as the same frames."""
+"""The `roundtrip` check: encoding frames and parsing the result returns the same frames."""
 
 from __future__ import annotations
 
@@ -7,11 +7,15 @@ from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.generate import generate
 from fuzzfarm.targets.resp.implementation import Implementation, modes, run
 from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a frame does not come back; undocumented errors escape."""
+    """Raise Violation if an encoded frame is parsed as something else.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
     for variant in modes(subject, data):
         if variant.commands:
             _require_back(_commands(data), variant, "a value does not come back")
@@ -23,7 +27,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _commands(data: bytes) -> list[Frame]:
-    """`SET` of a key and a value made from the input, then `GET` of the same key."""
+    """Return a SET command whose key and value come from `data`, and a GET of the same key."""
     cut = data[0] % len(data) if data else 0
     key, value = Bulk(data[1 : 1 + cut]), Bulk(data[1 + cut :])
     return [Array((Bulk(b"SET"), key, value)), Array((Bulk(b"GET"), key))]
@@ -35,15 +39,23 @@ def _require_back(frames: list[Frame], subject: Implementation, what: str) -> No
     else:
         null = b"_\r\n" if subject.resp3 else b"$-1\r\n"
         sent_bytes = b"".join(canonical(frame, null) for frame in frames)
+    note(f"sent to {subject.name}", sent_bytes)
     outcome = run(subject, (sent_bytes,))
     if outcome.error is not None:
-        raise Violation(f"roundtrip: {what}: refused", outcome.error)
+        raise Violation(
+            "roundtrip: the parser rejects correctly encoded frames",
+            outcome.error,
+            key=f"roundtrip: {what}: refused",
+        )
     sent, back = view(frames, subject.merges), view(outcome.frames, subject.merges)
     if sent == back:
         return
     at = next((at for at in range(min(len(sent), len(back))) if sent[at] != back[at]), -1)
     kinds = f"{back[at][0]} for {sent[at][0]}" if at >= 0 else "another number of frames"
     raise Violation(
-        f"roundtrip: {what}: {kinds}",
-        f"{str(back[at:][:3])[:200]} for {str(sent[at:][:3])[:200]}",
+        "roundtrip: the parsed frames differ from the encoded ones",
+        f"from item {at} on" if at >= 0 else "their number differs",
+        key=f"roundtrip: {what}: {kinds}",
+        expected=sent[max(at, 0) :],
+        actual=back[max(at, 0) :],
     )
