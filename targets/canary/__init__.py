@@ -1,4 +1,4 @@
-"""Fails on purpose in three known ways: proves that the farm sees, names and keeps crashes."""
+"""A target that fails on purpose in three ways, to test that the farm detects crashes."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 

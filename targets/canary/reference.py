@@ -1,16 +1,19 @@
-"""A bird that sings any bytes, but for three of them."""
+"""The canary's subject, which accepts any input except those with one of three prefixes."""
 
 from __future__ import annotations
 
 MINIMAL_INPUTS = {"exception": b"EX", "hang": b"HA", "memory": b"ME"}
-"""The smallest input of each way to fail; any longer input with this prefix fails the same way."""
+"""The smallest input for each kind of failure. Any input with that prefix fails the same way."""
 
 
 class Canary:
-    """Sings: returns how many notes it was given."""
+    """A subject with three deliberate bugs: an exception, a hang and unbounded memory use."""
 
     def sing(self, song: bytes) -> int:
-        """Count the notes; fails by `LookupError`, by never ending, or by hoarding memory."""
+        """Return the length of `song`, unless it starts with `EX`, `HA` or `ME`.
+
+        `EX` raises LookupError, `HA` loops forever, and `ME` allocates memory without limit.
+        """
         if song[:1] == b"E" and song[1:2] == b"X":
             raise LookupError("the canary lost its place")
         if song[:1] == b"H" and song[1:2] == b"A":

@@ -1,4 +1,4 @@
-"""Check `sing`: every note of the input is sung."""
+"""The `sing` check, which passes each input to the canary."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Canary) -> None:
-    """Any input is sung to its end: as many notes as bytes."""
+    """Raise Violation unless the canary returns the length of the input."""
     if subject.sing(data) != len(data):
         raise Violation("sing: notes lost")

@@ -1,7 +1,7 @@
-"""Servers of the user's that are running: what `[tool.fuzzfarm.servers.NAME]` says of them.
+"""Reads the `[tool.fuzzfarm.servers.NAME]` tables, which describe the user's running servers.
 
-An address does not give the database or the login. The table is also the user's consent: the farm
-may write its own keys or tables to a server that is named there.
+A table supplies what an address lacks, such as the database and the login. It also records the
+user's consent: the farm may write its own keys or tables to a server that is listed there.
 """
 
 from __future__ import annotations
@@ -19,12 +19,15 @@ from fuzzfarm.targets.support.settings_tables import read
 
 TABLE: Final = "tool.fuzzfarm.servers"
 _VARIABLE: Final = re.compile(r"[A-Z]+(?:_[A-Z0-9_]*)?")
-"""Usual form of a variable's name. Any other value of `password` may be the password itself."""
+"""The usual form of a variable name.
+
+Any other value of `password` may be the password itself, and is never printed.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Attached:
-    """One running server. `password` is the name of the environment variable that holds it."""
+    """The settings of one running server. `password` is the name of an environment variable."""
 
     name: str
     target: str = ""
@@ -33,19 +36,24 @@ class Attached:
     user: str = ""
     password: str = ""
     schema: str = ""
-    """Name of the database of a SQL server."""
+    """The name of the database on a SQL server."""
     primary: str = ""
     replicas: tuple[str, ...] = ()
-    """Addresses of the servers behind a proxy."""
+    """The addresses of the replicas that a proxy forwards to."""
     connections: int = 0
-    """Connections that a proxy may have to each server; 0: any number."""
+    """The maximum number of connections from a proxy to each server, or 0 for no limit."""
     sticky_seconds: float = 0.0
-    """Time after a write until a proxy reads from replicas again; 0: it promises none."""
+    """The seconds after a write for which a proxy avoids replicas, or 0 if it does not guarantee
+    that.
+    """
     free_memory_mib: int = 0
-    """Free memory of a key-value server that does not report it; 0: unknown."""
+    """The free memory of a key-value server that does not report it, or 0 if unknown."""
 
     def secret(self) -> str:
-        """The password; empty when none is needed. FarmError when the variable is not set."""
+        """Return the password, which is empty if none is configured.
+
+        Raise FarmError if its environment variable is not set.
+        """
         if not self.password:
             return ""
         found = os.environ.get(self.password)
@@ -63,7 +71,7 @@ class Attached:
 
 
 def entries(start: pathlib.Path | None = None) -> dict[str, Attached]:
-    """The servers that the project around `start` names; FarmError when one is malformed."""
+    """Return the servers of the project around `start`. Raise FarmError for a malformed entry."""
     project = find_project(start or pathlib.Path.cwd())
     if project is None:
         return {}
@@ -77,8 +85,8 @@ def entries(start: pathlib.Path | None = None) -> dict[str, Attached]:
 def at(address: str, target: str) -> Attached | None:
     """Return the project's settings for this target's server at an address, or None.
 
-    `localhost`, `127.0.0.1` and `[::1]` find each other's entry. Otherwise another spelling would
-    reach the same server without its database and login.
+    `localhost`, `127.0.0.1` and `[::1]` count as the same host. Otherwise a different form of the
+    address would reach the same server without its database and login.
     """
     known = [entry for entry in entries().values() if entry.target == target]
     exact = [entry for entry in known if _endpoint(entry.address) == _endpoint(address)]
@@ -89,7 +97,8 @@ def at(address: str, target: str) -> Attached | None:
 def named(name: str) -> Attached | None:
     """Return the entry with this name, or None.
 
-    Jobs and crashes record only the address. Raise FarmError if that leads to other settings.
+    Jobs and crashes record only the address. Raise FarmError if looking up that address would find
+    an entry with different settings.
     """
     entry = entries().get(name)
     first = entry and at(entry.address, entry.target)

@@ -1,5 +1,7 @@
-"""What every target promises to the farm, checked by calling it: `problems(found)` is the list of
-broken promises. The farm's own tests and the test that `fuzz new` writes both call it.
+"""Checks the contract that every target must meet, by loading and calling the target's code.
+
+`problems(found)` lists the violations. The farm's own tests call it, and so does the test that
+`fuzz new` generates.
 """
 
 from __future__ import annotations
@@ -40,20 +42,22 @@ from fuzzfarm.targets.toolkit.wire import BOOFUZZ, dialogs
 from fuzzfarm.targets.toolkit.wire.source import Source
 
 _MISFITS = (TypeError, AttributeError, NameError)
-"""Errors that say that check and adapter do not fit together, when raised in the target's code."""
+"""The errors that indicate a mismatch between check and adapter if the target's code raises
+them."""
 MUTATIONS = 20
 EXAMPLES = 10
-"""Test cases of a property or machine."""
+"""The number of test cases that are run for a `Property` or `Machine`."""
 SEED: Final = 1
-"""Random seed of these test cases."""
+"""The random seed of those test cases."""
 ENDLESS: Final = 4
-"""Times that a single test case may take, after which all of them together count as endless."""
+"""The multiple of a check's `timeout_s` after which all its test cases together count as a hang."""
 
 
 def problems(found: Found) -> list[str]:
-    """The promises that the target breaks, one line each; empty when it keeps all.
+    """Return one line for each way in which the target breaks its contract.
 
-    Subjects whose requirements are not met are passed over: `requirements.require` names those.
+    Subjects whose requirements are not met are skipped, because `requirements.require` reports
+    them.
     """
     adapted: dict[str, Any] = {}
     of_subjects = list(_of_subjects(found, adapted))
@@ -78,8 +82,10 @@ def _of_names(found: Found) -> Iterator[str]:
 
 
 def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
-    """Every adapter loads and can be made, its requirements and pins can be read; what was made
-    is put into `adapted`."""
+    """Yield the problems of each subject's requirements, pins and adapter.
+
+    The result of each adapter that works is stored in `adapted`.
+    """
     from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
     for name, subject in found.target.subjects.items():
@@ -181,7 +187,10 @@ def _of_function(
 def _of_choices(
     found: Found, check: Property | Machine, what: str, adapted: object
 ) -> Iterator[str]:
-    """A few test cases of plain Hypothesis run, always the same; the default subject passes."""
+    """Run a few fixed test cases with plain Hypothesis, and yield the problems.
+
+    The default subject has to pass. Other subjects only have to be compatible with the check.
+    """
     from hypothesis import seed
 
     try:
@@ -195,7 +204,7 @@ def _of_choices(
     if cpu_time.exceeds(lambda _: ended.append(_called(what, test)), b"", limit_s) and not ended:
         if default:
             yield f"{what} has no end after {limit_s:g} s of CPU time"
-        return  # of another subject, a hang is a bug for a run to find
+        return  # in any other subject, a hang is a bug for fuzzing to find
     for problem, error, _ in ended:
         if error is not None and (default or _is_misfit(error, found)):
             yield problem
@@ -204,8 +213,11 @@ def _of_choices(
 def _of_runs(
     found: Found, name: str, pair: tuple[str, Inputs], call: Callable[..., object], adapted: object
 ) -> Iterator[str]:
-    """The default subject passes on every seed and every input that once failed; the others and
-    the check fit together."""
+    """Run the seeds on one subject, and yield the problems.
+
+    The default subject has to pass on every seed and regression input. Other subjects only have to
+    be compatible with the check.
+    """
     subject, inputs = pair
     what = f"{found.name}:{name}@{subject}"
     default = subject == next(iter(found.target.subjects))
@@ -213,7 +225,8 @@ def _of_runs(
     paths = [*(("seed", path) for path in _seeds(found, inputs)), *kept]
     for number, (kind, path) in enumerate(paths):
         run = functools.partial(_run, call, path.read_bytes(), adapted)
-        # What others cost is for a run to find: one input shows whether the measuring fits them.
+        # Finding slow inputs of other subjects is left to fuzzing. Measuring the first input is
+        # enough to show that the measurement works with them.
         with contextlib.nullcontext() if default or not number else _unmeasured():
             problem, error, _ = _called(f"{what}: {kind} {path.name}", run)
         if error is not None and (default or _is_misfit(error, found)):
@@ -221,7 +234,7 @@ def _of_runs(
 
 
 def _run(call: Callable[..., object], data: bytes, adapted: object) -> object:
-    """Run an input, behind those that it needs before it."""
+    """Run an input. For an input sequence, run all inputs and ignore errors before the last."""
     *before, last = input_sequences.split(data)
     for earlier in before:
         with contextlib.suppress(Exception):
@@ -231,7 +244,7 @@ def _run(call: Callable[..., object], data: bytes, adapted: object) -> object:
 
 @contextlib.contextmanager
 def _unmeasured() -> Iterator[None]:
-    """A context in which no execution is measured."""
+    """Turn off measurements of time, lines and memory while the context is active."""
     every, resource.every = resource.every, resource.NEVER
     try:
         yield
@@ -240,7 +253,7 @@ def _unmeasured() -> Iterator[None]:
 
 
 def _of_inputs(found: Found, check: Fuzz, inputs: Inputs, where: str) -> Iterator[str]:
-    """Seeds and dictionary can be read, and what makes and cuts inputs keeps to its promise."""
+    """Yield the problems of the seeds, dictionary, mutator, tokenizer and strategy."""
     seeds = list(_seeds(found, inputs))
     if not seeds:
         yield f"{where}: no seeds in {found.corpus / inputs.seeds}: add at least one small input"
@@ -261,7 +274,7 @@ def _of_inputs(found: Found, check: Fuzz, inputs: Inputs, where: str) -> Iterato
 
 
 def _of_dialogs(found: Found, check: Wire, inputs: Inputs, where: str) -> Iterator[str]:
-    """Seeds are dialogs, and the graph makes some, where boofuzz is installed."""
+    """Yield a problem for each malformed seed, and for a graph that boofuzz cannot use."""
     for path in _seeds(found, inputs):
         try:
             dialogs.read(path.read_bytes())
@@ -278,7 +291,7 @@ def _of_dialogs(found: Found, check: Wire, inputs: Inputs, where: str) -> Iterat
 
 
 def _of_tokens(where: str, tokens: Callable[[bytes], Any], samples: list[bytes]) -> Iterator[str]:
-    """Joined, the pieces of an input are the input."""
+    """Yield a problem for each input whose tokens do not concatenate to that input."""
     for data in (b"", b"\x00\xff", *samples):
         what = f"{where}: tokens of {data[:20]!r}"
         problem, error, pieces = _called(what, functools.partial(tokens, data))
@@ -308,7 +321,7 @@ def _of_dictionary(found: Found, inputs: Inputs, where: str) -> Iterator[str]:
 def _of_mutate(
     check: Fuzz, where: str, mutate: Callable[..., object], seeds: list[bytes]
 ) -> Iterator[str]:
-    """`mutate` gives bytes of at most the size allowed, the same for the same random numbers."""
+    """Yield a problem unless `mutate` is deterministic and returns bytes within the size limit."""
     for seed in range(MUTATIONS):
         data = seeds[seed % len(seeds)] if seeds and seed else b""
         max_size = check.max_size_bytes if seed % 2 else 1 + seed
@@ -317,7 +330,7 @@ def _of_mutate(
         for _ in range(2):
             try:
                 results.append(mutate(data, max_size, random.Random(seed)))
-            except Exception as error:  # a target's own code: any error of it is a broken promise
+            except Exception as error:  # any error in the target's mutator breaks the contract
                 yield f"{what} raises {_told(error)}"
                 return
         if not isinstance(results[0], bytes):
@@ -338,10 +351,13 @@ def _seeds(found: Found, inputs: Inputs) -> Iterator[pathlib.Path]:
 
 
 def _regressions(found: Found, check: str) -> list[tuple[str, pathlib.Path]]:
-    """Inputs that once failed and were kept: the word for them, and where they are. Those of
-    crashes that persons accepted (`triage accept`) may still fail."""
+    """Return the check's regression inputs, each as the label `regression` and its path.
+
+    Inputs of crashes that were accepted with `triage accept` are left out, because they may still
+    fail.
+    """
     accepted: set[str] = set()
-    # `triage` says what is wrong with the file.
+    # `triage` reports a malformed file.
     with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
         rulings = json.loads((found.corpus / "rulings.json").read_bytes())
         accepted = {item["crash"] for item in rulings["accepted"]}
@@ -354,11 +370,11 @@ def _is_input(path: pathlib.Path) -> bool:
 
 
 def _called(what: str, call: Callable[[], Any]) -> tuple[str, BaseException | None, Any]:
-    """The problem in words, the error, and what was returned."""
+    """Call `call`, and return a description of its error, that error or None, and its result."""
     try:
         return "", None, call()
     except (Exception, SystemExit) as error:
-        # Whatever escapes from a target's own code is a broken promise, told with its place.
+        # Any exception from the target's code breaks the contract.
         return f"{what} raises {_told(error)}", error, None
 
 
@@ -369,8 +385,11 @@ def _told(error: BaseException) -> str:
 
 
 def _is_misfit(error: BaseException, found: Found) -> bool:
-    """Whether check and adapter do not fit together. Of a subject other than the default, any
-    other failure on a seed may be its own bug, which is for a run to find."""
+    """Return whether the error shows that the check and the adapter are incompatible.
+
+    Any other failure of a non-default subject may be a real bug in that subject, which is for
+    fuzzing to find.
+    """
     last = traceback.extract_tb(error.__traceback__)[-1]
     inside = pathlib.Path(last.filename).resolve().is_relative_to(found.folder)
     return inside and isinstance(error, _MISFITS)

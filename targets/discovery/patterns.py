@@ -1,7 +1,7 @@
-"""A selection as people write it, `target[:check][@subject[==version]]`, taken apart.
+"""Parses a selection of the form `target[:check][@subject[==version]]`.
 
-A subject is written by its name or a glob, or by the name of a package, which means all subjects
-that come from it; `+FAULT` after it plants a fault, and `name://ARGUMENT` says what it is made of.
+The subject is a name, a glob, or a package name, which selects all subjects from that package.
+`+FAULT` after the subject injects a bug, and `name://ARGUMENT` passes an argument to its adapter.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _GLOB = re.compile(r"[*?\[]")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pattern:
-    """A selection as written; `check` and `subject` are None when left out."""
+    """A parsed selection. `check` and `subject` are None if they were omitted."""
 
     text: str
     target: str
@@ -33,11 +33,11 @@ class Pattern:
     fault: str = ""
     argument: str = ""
     suites: bool = False
-    """Whether suites are meant even where their names are not written out."""
+    """Whether the selection also matches `Suite` checks whose names are not written out."""
 
 
 def parse(text: str) -> Pattern:
-    """The parts of one selection; FarmError when it is malformed."""
+    """Parse one selection. Raise FarmError if it is malformed."""
     left, at, right = text.partition("@")
     target, colon, check = left.partition(":")
     if not text.strip():
@@ -65,7 +65,10 @@ def parse(text: str) -> Pattern:
 
 
 def with_fault(text: str, fault: str) -> str:
-    """The selection with this fault planted; FarmError when it pins a version."""
+    """Return the selection with `+FAULT` added.
+
+    Raise FarmError if the selection already has a version, an argument or an injected bug.
+    """
     pattern = parse(text)
     if pattern.fault or pattern.argument or pattern.version:
         raise FarmError(f"--fault {fault} is for a reference subject: {text!r} selects another")
@@ -73,13 +76,13 @@ def with_fault(text: str, fault: str) -> str:
 
 
 def names_in(texts: Iterable[str]) -> set[str] | None:
-    """Names of the targets that the selections write out; None when one has a glob there."""
+    """Return the target names in the selections, or None if any of those names is a glob."""
     names = {parse(text).target for text in texts}
     return None if any(map(is_glob, names)) else names
 
 
 def is_path(text: str) -> bool:
-    """Whether a selection is the path of a file of tests, maybe with the name of one behind it."""
+    """Return whether a selection is a path to tests, optionally followed by `::TEST`."""
     path = text.partition("::")[0]
     if "://" in path:  # the name of a job, such as pytest:tests@suite://test_x.py
         return False
@@ -87,7 +90,7 @@ def is_path(text: str) -> bool:
 
 
 def is_glob(part: str) -> bool:
-    """Whether a part of a selection can match more than one name."""
+    """Return whether a part of a selection contains a wildcard."""
     return _GLOB.search(part) is not None
 
 
@@ -103,7 +106,7 @@ def _version(text: str, version: str) -> str:
 
 
 def _argument(text: str, made: Spelled) -> str:
-    """What follows `name://`; of `tcp` the address of a server on this machine, in one form."""
+    """Return the argument after `name://`. For `tcp`, return a normalized loopback address."""
     if _PART.fullmatch(made.name) is None or not made.argument:
         raise _malformed(text, "write name://ARGUMENT, e.g. tcp://127.0.0.1:6379")
     return _address(text, f"tcp://{made.argument}") if made.name == "tcp" else made.argument

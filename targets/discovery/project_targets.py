@@ -1,4 +1,4 @@
-"""What a project offers to the farm: its own targets, and its Hypothesis tests."""
+"""Finds what a project has to fuzz: its own targets and its Hypothesis tests."""
 
 from __future__ import annotations
 
@@ -12,21 +12,24 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 
 ROOTS: Final = ("pyproject.toml", "setup.py", "setup.cfg", ".git")
-"""What the folder of a project has at least one of."""
+"""The files and folders that mark the root of a project."""
 
 MOST_BYTES: Final = 1 << 20
-"""A larger file holds data rather than tests."""
+"""The size above which a file is assumed to hold data rather than tests."""
 
 
 def own_targets(registry: Registry) -> tuple[str, ...]:
-    """Names of the targets that are not the farm's."""
+    """Return the names of the targets that are not built in."""
     return tuple(found.name for found in registry.found.values() if not found.built_in)
 
 
 def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
-    """Hypothesis tests of the project around `start` (default: the working directory), as pytest
-    takes them there: those that it names as `tests`, or else all files that import Hypothesis.
-    FarmError when `tests` is no list of texts."""
+    """Return the Hypothesis tests of the project around `start`, as pytest arguments.
+
+    `start` defaults to the working directory, and paths are relative to it. The result is the
+    project's `tests` setting, or else all test files that import Hypothesis. Raise FarmError if
+    that setting is not a list of strings.
+    """
     here = (start or pathlib.Path.cwd()).resolve()
     project = find_project(here)
     if project is None:
@@ -50,7 +53,7 @@ def _named(here: pathlib.Path, path: pathlib.Path) -> str:
 def _tests(project: pathlib.Path) -> Iterator[pathlib.Path]:
     for name, folders, files in os.walk(project):
         folder = pathlib.Path(name)
-        # Environments and hidden folders hold other people's tests.
+        # Virtual environments and hidden folders hold the tests of other projects.
         folders[:] = [one for one in folders if not (one[0] == "." or _is_foreign(folder / one))]
         yield from (folder / file for file in files if _is_test(folder / file))
 

@@ -22,14 +22,14 @@ _ENTRY_POINT = "fuzzfarm"
 
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
-    """Serve the old names in any project if the user asks for this module with `-p`."""
+    """Enable the old import names in any project if the user loads this module with `-p`."""
     if pluginmanager.get_name(sys.modules[__name__]) != _ENTRY_POINT:
         pluginmanager.set_blocked(_ENTRY_POINT)  # pytest rejects a plug-in that has two names
         old_names.serve()
 
 
 def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
-    """Serve the old names if the tests belong to a project that uses the farm."""
+    """Enable the old import names if the tests belong to a project that uses the farm."""
     here = early_config.invocation_params.dir
     arguments = early_config.known_args_namespace.file_or_dir or ["."]
     starts = [early_config.rootpath, *(here / text.partition("::")[0] for text in arguments)]

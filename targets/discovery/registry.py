@@ -1,7 +1,7 @@
-"""Finds targets: the farm's own, those of the user's project, and those of installed packages.
+"""Finds the built-in targets, those of the user's project, and those of installed packages.
 
-Standard library only, and it imports neither subjects nor engines: listing is instant, and worker
-processes of pinned environments use it too.
+This module needs only the standard library, and imports neither subjects nor engines. That keeps
+listing fast, and lets workers in pinned environments use it.
 """
 
 from __future__ import annotations
@@ -25,22 +25,22 @@ from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target
 from fuzzfarm.targets.toolkit.references import import_module, is_dotted, load
 
 NAME = re.compile(r"[a-z][a-z0-9_-]*")
-"""What targets, checks and subjects are called."""
+"""The pattern for the names of targets, checks and subjects."""
 ENTRY_POINTS = "fuzzfarm.targets"
-"""Entry-point group of installed packages; the value is the module of a target."""
+"""The entry-point group for targets of installed packages. Each value is a target's module."""
 FARM = "fuzzfarm"
-"""The farm's own package: no user's may be called like it."""
+"""The name of the farm's own package, which a user's target package must not have."""
 BUILT_IN = f"{FARM}.targets"
 MACHINERY = frozenset({"discovery", "support", "toolkit"})
-"""Packages of the farm's own that are no targets."""
+"""The packages below `fuzzfarm.targets` that are not targets."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Found:
-    """A target and where it is.
+    """A discovered target and its location.
 
-    `corpus` is the folder with its seeds and dictionaries (it need not exist), `folder` the one
-    with its code; `sys_path` is what a worker has to append to `sys.path` to import `module`.
+    `corpus` is the folder with its seeds and dictionaries, which need not exist. `folder` holds its
+    code. A worker has to append `sys_path` to `sys.path` before it can import `module`.
     """
 
     name: str
@@ -53,12 +53,12 @@ class Found:
 
     @property
     def built_in(self) -> bool:
-        """Whether it is one of the farm's own."""
+        """Whether the target is part of the farm."""
         return self.module.startswith(f"{BUILT_IN}.")
 
     @property
     def brings(self) -> tuple[pathlib.Path, ...]:
-        """Top-level package to link into a pinned environment: of a target in site-packages."""
+        """The top-level package to link into a pinned environment, if it is in site-packages."""
         top = self.module.partition(".")[0]
         if self.built_in or self.sys_path:
             return ()
@@ -68,7 +68,7 @@ class Found:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Broken:
-    """Something that was meant to be a target; `name` is its name, or the file that names it."""
+    """A target that cannot be loaded. `name` is its name, or that of the file that declares it."""
 
     name: str
     error: FarmError
@@ -76,22 +76,24 @@ class Broken:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Registry:
-    """All targets by name, the farm's own first; and what is broken, which stops no other."""
+    """All targets by name, built-in ones first, and separately those that cannot be loaded."""
 
     found: Mapping[str, Found]
     broken: tuple[Broken, ...] = ()
 
 
 _Place = tuple[str, tuple[str, ...]]
-"""Module that should be a target, and what to append to `sys.path` for it."""
+"""The module of a possible target, and the folders to append to `sys.path` to import it."""
 
 
 def discover(project: pathlib.Path | None = None, names: Collection[str] | None = None) -> Registry:
-    """Every target of the farm, of the project around `project` (default: the working directory)
-    and of installed packages.
+    """Return the built-in targets, those of the project, and those of installed packages.
 
-    Nothing is raised for a broken target: it is listed in `broken`. The project's folders go to the
-    end of `sys.path`. `names`: others are not opened, nor packages asked for what the rest has.
+    The project is the one around `project`, which defaults to the working directory. Its folders
+    are appended to `sys.path`. A broken target is listed in `broken` instead of raising an error.
+
+    With `names`, only those targets are imported, and installed packages are searched only if a
+    name is still missing. If a name is found nowhere, all targets are returned.
     """
     found: dict[str, Found] = {}
     broken: list[Broken] = []
@@ -99,7 +101,7 @@ def discover(project: pathlib.Path | None = None, names: Collection[str] | None 
     if names is None or not found.keys() >= set(names):
         _open_all(_of_entry_points(), names, found, broken)
     if names is not None and not found.keys() >= set(names):
-        return discover(project)  # who named it wants to know what there is
+        return discover(project)  # the error message has to list all targets
     return Registry(types.MappingProxyType(found), tuple(broken))
 
 
@@ -109,7 +111,7 @@ def _open_all(
     found: dict[str, Found],
     broken: list[Broken],
 ) -> None:
-    """Open the targets of these names, and add them to what was `found`, or is `broken`."""
+    """Import the targets with these names, and add each one to `found` or `broken`."""
     for place in places:
         if isinstance(place, Broken):
             broken.append(place)
@@ -133,7 +135,7 @@ def _open_all(
 
 
 def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
-    """The one target in `module`, after `sys_path` was appended to `sys.path`; or FarmError."""
+    """Append `sys_path` to `sys.path`, and return the target in `module`, or raise FarmError."""
     old_names.serve()
     _append(sys_path)
     package = import_module(module, f"target {module}")
@@ -160,13 +162,13 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
 
 
 def adapter(found: Found, subject_name: str) -> Any:
-    """The adapter of a subject, not yet called; a subject that is not installed: MissingError."""
+    """Import a subject's adapter without calling it. Raise MissingError for a missing package."""
     subject = found.target.subjects[subject_name]
     return load(subject.adapter, f"subject {subject_name} of {found.name}")
 
 
 def _places(start: pathlib.Path) -> Iterator[_Place | Broken]:
-    """Where targets are: the farm's own, then the project's."""
+    """Yield the locations of the built-in targets, then those of the project's targets."""
     for name in _packages_below(BUILT_IN):
         if name not in MACHINERY:
             yield f"{BUILT_IN}.{name}", ()
@@ -199,7 +201,7 @@ def _of_project(start: pathlib.Path) -> Iterator[_Place | Broken]:
 def _of_package(
     module: str, file: pathlib.Path, roots: tuple[str, ...]
 ) -> Iterator[_Place | Broken]:
-    """A package that the project names: it is a target, or every package in it is one."""
+    """Yield a package from the `targets` setting if it is a target, or else its subpackages."""
     short = module.rpartition(".")[2]
     try:
         if not is_dotted(module) or module.partition(".")[0] == FARM:
@@ -231,7 +233,7 @@ def _of_entry_points() -> Iterator[_Place | Broken]:
 
 @functools.cache
 def _installed(_path: tuple[str, ...]) -> tuple[str, ...]:
-    """Modules of entry points; looked for once for each `sys.path`, as it takes long."""
+    """Return the modules of target entry points. The slow search is cached per `sys.path`."""
     import importlib.metadata
 
     points = importlib.metadata.entry_points(group=ENTRY_POINTS)
@@ -248,8 +250,10 @@ def _packages_below(module: str) -> list[str]:
 
 
 def _roots_of_installed(module: str) -> tuple[str, ...]:
-    """Where a worker finds an installed target: nothing to add when it is in site-packages,
-    else (an editable install) the folder that holds it."""
+    """Return the folders that a worker must add to `sys.path` to import an installed target.
+
+    Only a package outside site-packages, such as an editable install, needs one.
+    """
     try:
         spec = importlib.util.find_spec(module.partition(".")[0])
     except ValueError:
@@ -262,7 +266,7 @@ def _roots_of_installed(module: str) -> tuple[str, ...]:
 
 
 def _check_origin(module: str, roots: tuple[str, ...]) -> None:
-    """FarmError when the project has `module` but Python takes another one of the same name."""
+    """Raise FarmError if another package with the same name shadows the project's `module`."""
     top = module.partition(".")[0]
     homes = [pathlib.Path(root) / top for root in roots if (pathlib.Path(root) / top).is_dir()]
     loaded = sys.modules.get(top)
@@ -289,7 +293,7 @@ def _corpus_room() -> pathlib.Path:
 
 
 def _check_shape(target: Target, where: str) -> None:
-    """FarmError when subjects or checks are absent, misnamed, or not what they should be."""
+    """Raise FarmError if the subjects or checks are missing, misnamed or of the wrong type."""
     for plural, things, kind in (
         ("subjects", target.subjects, Subject),
         ("checks", target.checks, Check),

@@ -1,4 +1,4 @@
-"""Says which requirements of a subject are not met, and what to do about it."""
+"""Finds the unmet requirements of a subject, and explains how to install them."""
 
 from __future__ import annotations
 
@@ -16,14 +16,16 @@ if TYPE_CHECKING:
 
 PROGRAM = "program:"
 DEBIAN = {"mariadbd": "mariadb-server", "haproxy": "haproxy"}
-"""Program → the package of Debian and Ubuntu that has it."""
+"""The Debian and Ubuntu package that provides each program."""
 EVERYTHING = "FUZZ_REQUIRE"
-"""Environment variable: `all` makes every missing requirement a failure, as in CI."""
+"""The environment variable that, if set to `all`, makes every missing requirement an error."""
 
 
 def check_requirements(subject: Subject, pinned: bool = False) -> list[str]:
-    """The requirements of `subject` that are not met here, as written; of a pinned version only
-    programs count, because its packages come with the environment made for it."""
+    """Return the requirements of `subject` that this machine does not meet.
+
+    With `pinned`, only programs are checked, because a pinned environment brings its own packages.
+    """
     return [
         requirement
         for requirement in subject.requires
@@ -32,7 +34,7 @@ def check_requirements(subject: Subject, pinned: bool = False) -> list[str]:
 
 
 def is_met(requirement: str) -> bool:
-    """Whether a program is on PATH, or a distribution is installed in a fitting version."""
+    """Return whether the required program is on PATH, or a matching distribution is installed."""
     if requirement.startswith(PROGRAM):
         return program(requirement.removeprefix(PROGRAM)) is not None
     wanted = read(requirement)
@@ -43,13 +45,17 @@ def is_met(requirement: str) -> bool:
 
 
 def program(name: str) -> str | None:
-    """The path of a program on PATH; Debian keeps servers in a folder that only root has there."""
+    """Return the path of a program, or None if it is not installed.
+
+    The search covers PATH and `/usr/sbin`, where Debian installs servers and which is only on
+    root's PATH.
+    """
     usual = "/usr/bin" in os.get_exec_path()
     return shutil.which(name) or (shutil.which(name, path="/usr/sbin") if usual else None)
 
 
 def installed(package: str) -> str | None:
-    """The version of a distribution that is installed beside the farm, or None."""
+    """Return the version of a distribution in the farm's environment, or None if it is absent."""
     import importlib.metadata
 
     try:
@@ -59,7 +65,7 @@ def installed(package: str) -> str | None:
 
 
 def read(requirement: str) -> Requirement:
-    """A requirement taken apart; FarmError when it is malformed, a path or an address."""
+    """Parse a requirement. Raise FarmError if it is malformed, a path or a URL."""
     from packaging.requirements import InvalidRequirement, Requirement
 
     try:
@@ -75,13 +81,15 @@ def read(requirement: str) -> Requirement:
 
 
 def has_engine(item: Selected) -> bool:
-    """Whether what drives the check of a job is installed; it comes from the farm's environment,
-    also where a version is pinned."""
+    """Return whether the engine of a job's check is installed.
+
+    The engine always comes from the farm's environment, even if the subject's version is pinned.
+    """
     return item.check.engine_requires is None or is_met(item.check.engine_requires[0])
 
 
 def complaint(item: Selected, pinned: bool = False) -> str | None:
-    """One line saying what a job lacks and what to do; None: nothing."""
+    """Return one line with a job's missing requirements and the fix, or None if it can run."""
     if item.check.engine_requires and not has_engine(item):
         requirement, command = item.check.engine_requires
         return f"check {item.check_name} of {item.found.name} needs {requirement}: {command}"
@@ -92,7 +100,7 @@ def complaint(item: Selected, pinned: bool = False) -> str | None:
 
 
 def line_of(subject_name: str, target_name: str, missing: list[str]) -> str:
-    """`subject redis-py of resp needs redis>=5: pip install 'redis>=5'`."""
+    """Return a line like `subject redis-py of resp needs redis>=5: pip install 'redis>=5'`."""
     programs = [entry.removeprefix(PROGRAM) for entry in missing if entry.startswith(PROGRAM)]
     packages = [entry for entry in missing if not entry.startswith(PROGRAM)]
     needs = ", ".join([*packages, *(f"program {name}" for name in programs)])
@@ -107,11 +115,14 @@ def line_of(subject_name: str, target_name: str, missing: list[str]) -> str:
 def require(
     selected: Iterable[Selected], everything: bool | None = None, pinned: bool = False
 ) -> tuple[list[Selected], list[str]]:
-    """Jobs that can run, and one line for each that cannot because something is missing.
+    """Return the jobs that can run, and one line for each unmet requirement of the others.
 
-    MissingError when `everything` is wanted (default: `FUZZ_REQUIRE=all`), when a subject that was
-    written out lacks something, or when no job is left. `pinned`: packages come with environments
-    for all jobs (`--with`), as they do for a job that selects a version.
+    Raise MissingError instead of skipping a job if `everything` is true, if the job's subject was
+    selected by name, or if no job is left. `everything` defaults to whether `FUZZ_REQUIRE` is
+    `all`.
+
+    `pinned` means that all jobs run in pinned environments (`--with`), which bring their own
+    packages.
     """
     if everything is None:
         everything = os.environ.get(EVERYTHING) == "all"

@@ -1,4 +1,4 @@
-"""Finds what a selection means: checks on subjects, among the targets that there are."""
+"""Resolves selections to pairs of a check and a subject among the discovered targets."""
 
 from __future__ import annotations
 
@@ -15,32 +15,35 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, spelled
 
 _LISTED = 8
-"""Names that an error message lists when none is near."""
+"""The maximum number of names that an error message lists when it has no close match."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Selected:
-    """One check on one subject. `named`: target and subject were written out, without globs."""
+    """One check on one subject. `named` is true if target and subject were given without globs."""
 
     found: Found
     check_name: str
     check: Check
     subject_name: str
-    """Subject as spelled: with the fault that is planted in it, or what it is made of."""
+    """The subject's name, including any `+FAULT` or `://ARGUMENT`."""
     subject: Subject
     version: str | None = None
     named: bool = False
 
     @property
     def name(self) -> str:
-        """The selection of exactly this, e.g. `resp:parse@redis-py==8.1.0`."""
+        """The selection that matches exactly this job, such as `resp:parse@redis-py==8.1.0`."""
         pin = f"=={self.version}" if self.version else ""
         return f"{self.found.name}:{self.check_name}@{self.subject_name}{pin}"
 
 
 def select(texts: Iterable[str], registry: Registry, *, suites: bool = False) -> list[Selected]:
-    """What the selections mean, each once, in the order written; FarmError if one means nothing.
-    With `suites` also those whose names are not written out, which is more than a run takes."""
+    """Return the jobs that the selections match, in order and without duplicates.
+
+    Raise FarmError if a selection matches nothing. With `suites`, also include `Suite` checks whose
+    names are not written out, which a run would skip.
+    """
     selected: dict[str, Selected] = {}
     for text in texts:
         for item in _expand(dataclasses.replace(parse(text), suites=suites), registry):
@@ -97,7 +100,7 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
 
 
 def _suites_of(pattern: Pattern, targets: list[Found]) -> str:
-    """Selections of the suites that the pattern would mean if they ran unnamed."""
+    """Return the suites that the pattern would match if suites did not need their full names."""
     wide = dataclasses.replace(pattern, suites=True)
     return ", ".join(
         f"{found.name}:{name}"
@@ -108,7 +111,7 @@ def _suites_of(pattern: Pattern, targets: list[Found]) -> str:
 
 
 def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
-    """Whether a selection means a check: one that runs takes a suite only by its full name."""
+    """Return whether the pattern matches a check. A suite normally needs its full name."""
     wanted = pattern.check
     if check.needs_full_name and not pattern.suites:
         return wanted == name
@@ -116,7 +119,7 @@ def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
 
 
 def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
-    """The address of a server of the project's, where the pattern has its name."""
+    """If the pattern's subject names a configured server, replace it with the server's address."""
     name = pattern.subject
     if name is None or pattern.argument or is_glob(name):
         return pattern
@@ -131,13 +134,13 @@ def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
 
 
 def _cased(part: str, names: Collection[str]) -> str:
-    """The name that is meant where only the case of letters differs; else `part`."""
+    """Return the only name that differs from `part` just in case, or else `part` itself."""
     same = [name for name in names if name.casefold() == part.casefold()]
     return same[0] if len(same) == 1 and part not in names else part
 
 
 def _must_take(pattern: Pattern, targets: list[Found]) -> None:
-    """FarmError unless one of the targets has a subject that is made of such an argument."""
+    """Raise FarmError unless one of the targets has this subject and it takes an argument."""
     known = {
         f"{name}://{item.argument}"
         for found in targets
@@ -153,7 +156,7 @@ def _must_take(pattern: Pattern, targets: list[Found]) -> None:
 
 
 def _targets(pattern: Pattern, registry: Registry) -> list[Found]:
-    """The targets that the first part means; one that fails on purpose only when written out."""
+    """Return the targets that the pattern matches. A glob skips those that fail on purpose."""
     broken = {item.name: item.error for item in registry.broken}
     if not is_glob(pattern.target):
         if pattern.target in broken:
@@ -179,7 +182,7 @@ def _targets(pattern: Pattern, registry: Registry) -> list[Found]:
 
 
 def applicable(found: Found, check: Check) -> list[str]:
-    """Names of the subjects that the check is for, the target's default first."""
+    """Return the names of the subjects that the check applies to, in the target's order."""
     return [name for name in found.target.subjects if name in (check.subjects or (name,))]
 
 
@@ -187,7 +190,7 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
     subjects = found.target.subjects
     names = [name for name in applicable(found, check) if _is_meant(pattern, found, name)]
     if pattern.subject is None or is_glob(pattern.subject):
-        # What needs an argument has nothing to run on without one.
+        # A subject that needs an argument cannot run without one.
         names = [name for name in names if not subjects[name].argument]
     if pattern.subject is None:
         default = next((name for name, item in subjects.items() if not item.argument), None)
@@ -212,7 +215,7 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
 
 
 def _is_meant(pattern: Pattern, found: Found, name: str) -> bool:
-    """Whether the pattern means this subject: by its name, or else by its package."""
+    """Return whether the pattern matches this subject, by its name or else by its package."""
     wanted, subject = pattern.subject, found.target.subjects[name]
     if pattern.fault and subject.package is not None:
         return False
@@ -225,8 +228,8 @@ def _is_meant(pattern: Pattern, found: Found, name: str) -> bool:
 
 
 def _supports(subject: Subject, version: str) -> bool:
-    """Whether what the subject requires of its own package allows the version."""
-    from packaging.requirements import Requirement  # as below: a run begins sooner without it
+    """Return whether the subject's requirements allow this version of its package."""
+    from packaging.requirements import Requirement  # imported lazily, so that a run starts sooner
 
     needed = [Requirement(text) for text in subject.requires if ":" not in text]
     return all(
@@ -237,7 +240,7 @@ def _supports(subject: Subject, version: str) -> bool:
 
 
 def _unsupported(pattern: Pattern, targets: list[Found]) -> str:
-    """What subjects of the named package require of it, when the pinned version is the reason."""
+    """Describe the requirements that rule out the pinned version, or return an empty string."""
     if pattern.version is None or pattern.subject is None:
         return ""
     from packaging.requirements import Requirement
@@ -255,12 +258,12 @@ def _unsupported(pattern: Pattern, targets: list[Found]) -> str:
 
 
 def same_package(one: str, other: str) -> bool:
-    """Whether two names mean the same distribution (`Zope.Interface`, `zope-interface`)."""
+    """Return whether two names, like `Zope.Interface` and `zope-interface`, are one package."""
     return _canonical(one) == _canonical(other)
 
 
 def _canonical(package: str) -> str:
-    """The name as indexes write it."""
+    """Return the normalized form of a distribution name (PEP 503)."""
     return re.sub(r"[-_.]+", "-", package).lower()
 
 
@@ -271,7 +274,10 @@ def _spelling(pattern: Pattern, name: str) -> str:
 
 
 def _has_versions(pattern: Pattern, found: Found, subject_name: str) -> bool:
-    """Whether a pin makes sense; a subject written out that has no package is a FarmError."""
+    """Return whether the subject comes from a package, so that its version can be pinned.
+
+    Raise FarmError if it does not and it was selected without a glob.
+    """
     if found.target.subjects[subject_name].package is not None:
         return True
     if pattern.subject is not None and is_glob(pattern.subject):

@@ -1,4 +1,4 @@
-"""Your own Hypothesis tests, as pytest collects them; `fuzz run --pytest tests/test_x.py`."""
+"""Your own Hypothesis tests, as pytest collects them: `fuzz run tests/test_x.py`."""
 
 from fuzzfarm.targets.toolkit.kinds import Subject, Target, Tests
 

@@ -22,27 +22,27 @@ _INTERNAL: Final = ("hypothesis.core", "hypothesis.strategies._internal.strategi
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Call:
-    """A call of a `@given` function, at the point where its test cases are to run."""
+    """A call of a `@given` function, at the point where its test cases would run."""
 
     label: str
     """The function's name, with `#2` and so on for repeated names; empty in a decorated test."""
     state: Any
     """Hypothesis's `StateForActualGivenExecution`."""
     run_as_usual: Callable[[], None]
-    """Runs Hypothesis's own engine."""
+    """A function that runs the call with Hypothesis's own engine."""
 
 
 Body = Callable[[Call], None]
-"""A function that runs the test cases of a call. What it raises, the call raises."""
+"""A function that runs the test cases of a call. Its exceptions propagate from that call."""
 
 
 @dataclasses.dataclass(slots=True)
 class Calls:
-    """The calls of one run of a test."""
+    """The calls of `@given` functions during one run of a test."""
 
     body: Body
     explicit: Callable[[str], bool]
-    """Takes a label, and returns whether the explicit examples of that call are to run."""
+    """A function that takes a call's label and returns whether to run its explicit examples."""
     is_plain: bool
     labels: list[str] = dataclasses.field(default_factory=list)
     raised: list[str] = dataclasses.field(default_factory=list)
@@ -80,7 +80,7 @@ class Interceptor:
         self._state: Any = None
 
     def install(self) -> None:
-        """Stand in for the engine and for the runner of explicit examples from now on."""
+        """Patch Hypothesis to route its engine and its explicit examples through this object."""
         from hypothesis import core
 
         module: Any = core
@@ -93,7 +93,7 @@ class Interceptor:
         module.fail_health_check = functools.partial(_health_check, module.fail_health_check)
 
     def _explicit(self, usual: Callable[..., Iterator[Any]], state: Any, *more: Any) -> list[Any]:
-        """Note a call, and return the failures of its explicit examples, which come first."""
+        """Record a call, and return the failures of its explicit examples, which run first."""
         calls = self.calls
         if calls is None or _is_internal(state):
             return list(usual(state, *more))
@@ -122,11 +122,12 @@ class Interceptor:
                 usual(state)
 
         self._state = self.calls = None
-        state.ever_executed = True  # or else a call without a test case is taken for a skip
+        # Otherwise Hypothesis treats a call without test cases as skipped.
+        state.ever_executed = True
         try:
             with self._patches:
                 calls.body(Call(calls.labels[-1], state, run_as_usual))
-        except BaseException:  # it is only noted, and goes on to the test
+        except BaseException:  # record the failure, then let the test see it
             calls.raised.append(calls.labels[-1])
             raise
         finally:
@@ -144,11 +145,15 @@ def _untimed(settings: Any) -> Any:
     from hypothesis import settings as make
 
     suppressed = {*settings.suppress_health_check, HealthCheck.too_slow}
-    phases = [it for it in settings.phases if it is not Phase.explain]  # slow, and nobody reads it
+    # Slow, and its output is unused.
+    phases = [it for it in settings.phases if it is not Phase.explain]
     return make(settings, deadline=None, suppress_health_check=suppressed, phases=phases)
 
 
 def _health_check(usual: Callable[..., None], settings: Any, message: str, label: Any) -> None:
-    """Allow a new instance of the test's class for each time slice."""
+    """Report a failed health check, except `differing_executors`.
+
+    That check would reject the new instance of the test's class in each time slice.
+    """
     if label.name != "differing_executors":
         usual(settings, message, label)

@@ -17,7 +17,7 @@ from typing import Any, Final
 _RUNS_MACHINE: Final = frozenset({"run_state_machine_as_test", "get_state_machine_test", "runTest"})
 _ENTRIES: Final = _RUNS_MACHINE | {"given"}
 _MAX_ITEMS: Final = 50
-"""Items of a list or dictionary that are searched; a table of helper functions is short."""
+"""The number of items of a list or dictionary that are searched. Tables of helpers are short."""
 _PLAIN_DATA: Final = frozenset({str, bytes, int, float, bool, type(None)})
 
 
@@ -39,7 +39,7 @@ def imports_hypothesis(module: object) -> bool:
 
 
 class Detector:
-    """The search in one project. `is_own` takes the name of a module."""
+    """Searches the tests of one project. `is_own(module_name)` is true for project code."""
 
     def __init__(self, is_own: Callable[[str], bool]) -> None:
         from hypothesis import given
@@ -84,7 +84,10 @@ class Detector:
         return _is_of_hypothesis(value) and outermost in _ENTRIES
 
     def _referents(self, value: Any, owner: type | None) -> Iterator[Any]:
-        """Yield what a value may call. Only its type is asked: it may be a lazy proxy or a mock."""
+        """Yield the objects that a value may call.
+
+        The value is classified only by its type, because it may be a lazy proxy or a mock.
+        """
         kind = type(value)
         if kind is types.FunctionType:
             yield from self._used_by(value, owner)

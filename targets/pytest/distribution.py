@@ -1,4 +1,4 @@
-"""Decides which code belongs to a project: its own distribution, and the packages next to it."""
+"""Decides which code belongs to a project: its own distribution and its local dependencies."""
 
 from __future__ import annotations
 
@@ -28,9 +28,10 @@ _STARTED_S: Final = time.time()
 
 @functools.cache
 def own_modules(root: pathlib.Path) -> tuple[str, ...]:
-    """Names of the top-level modules that the project in this folder has installed; () for none.
+    """Return the top-level modules of the project in `root`, or none if it is not installed.
 
-    Only its own metadata are read: those of all packages take longer than a small suite.
+    Only the project's own metadata is read. Reading that of all packages takes longer than running
+    a small suite.
     """
     name = _name(root)
     if not name:
@@ -101,14 +102,14 @@ def _modules(found: importlib.metadata.Distribution) -> tuple[str, ...]:
 
 
 def _module(file: pathlib.PurePath) -> str:
-    """Name of the top-level module that an installed file belongs to; empty: none."""
+    """Return the top-level module that an installed file belongs to, or an empty string."""
     first = file.parts[0]
     name = first if len(file.parts) > 1 else inspect.getmodulename(first) or ""
-    return name if name.isidentifier() else ""  # beside modules there are metadata, and programs
+    return name if name.isidentifier() else ""  # metadata and scripts are not modules
 
 
 def _name(root: pathlib.Path) -> str:
-    """The name in `pyproject.toml`; empty when there is none."""
+    """Return the project name from `pyproject.toml`, or an empty string if there is none."""
     with contextlib.suppress(OSError, ValueError):
         text = text_of((root / "pyproject.toml").read_bytes())
         return str(tomllib.loads(text).get("project", {}).get("name", ""))

@@ -1,4 +1,4 @@
-"""A test case of a suite as bytes: the test's ID, a NUL, and the choices in Hypothesis's format.
+"""The stored format of a test case: the test's ID, a NUL, and the choices in Hypothesis's format.
 
 For a `@given` function inside a plain test, a unit separator and the call's label follow the ID.
 """
@@ -21,7 +21,7 @@ def stored(test: str, choices: bytes, label: str = "") -> bytes:
 
 
 def test_of(data: bytes) -> str | None:
-    """Return the ID of the test that a test case is for; None if the bytes are no test case."""
+    """Return the ID of the test that a test case is for, or None if `data` is not a test case."""
     return _name_of(data).partition(_INNER)[0] or None
 
 
@@ -39,7 +39,7 @@ def _name_of(data: bytes) -> str:
 
 
 def choices_of(data: bytes) -> Sequence[Any] | None:
-    """Return the choices of the test case; None if it has none, as an explicit example has."""
+    """Return the choices of a test case, or None if it has none, like an explicit example."""
     from hypothesis.database import choices_from_bytes
 
     _, _, choices = data.partition(_END)
@@ -47,6 +47,6 @@ def choices_of(data: bytes) -> Sequence[Any] | None:
 
 
 def pieces(data: bytes) -> list[bytes]:
-    """The test's id and each choice, for a minimizer; they join to `data`."""
+    """Split a test case into the test's ID and its single choices, for the minimizer."""
     name, end, choices = data.partition(_END)
     return [name + end, *hypothesis_tests.pieces(choices)] if choices else [data]

@@ -1,7 +1,7 @@
-"""A suite that pytest collects in this process, and whose Hypothesis tests run in time slices.
+"""Collects a test suite with pytest in this process, and runs its Hypothesis tests in time slices.
 
-A time slice, or turn, is pytest's own protocol for one test, so fixtures, parameters, marks and
-plugins do what they always do. Only Hypothesis's engine is replaced; see `calls`.
+Each time slice (`turn`) runs one test through pytest's own protocol, so fixtures, parameters, marks
+and plugins work as usual. Only Hypothesis's engine is replaced; see `calls`.
 """
 
 from __future__ import annotations
@@ -24,21 +24,26 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 _ALWAYS: Final = (
     *("--capture=no", "--maxfail=0", "-p", "no:randomly"),
-    # Hypothesis and the farm's plugin are there before pytest is: no fault of the project.
+    # Hypothesis and the farm's plugin are imported before pytest, which the project cannot avoid.
     *("-W", "ignore:Module already imported:pytest.PytestAssertRewriteWarning"),
 )
 _TAKES_FAULTS: Final = "faulthandler"
 _CHOOSE: Final = ("lfplugin", "nfplugin", "stepwiseplugin")
-"""Parts of pytest that choose or order tests by how they ended last. The options and settings of
-all these stay known: a project may name them."""
+"""The pytest plugins that select or order tests by their last result.
+
+They are unregistered late, so that a project can still use their options and settings.
+"""
 _OUTSIDE: Final = frozenset(("site-packages", "dist-packages", ".tox", ".nox", ".eggs"))
-"""Folders below a project that hold what is not its own."""
+"""The folders inside a project that hold third-party code."""
 _DESELECTED: Final = "deselected by -k, -m, --deselect or a plugin; see also pytest's addopts"
 _PLAIN: Final = "no call of a @given function or a state machine was found; run them with pytest"
 
 
 class TestSuite:
-    """The Hypothesis tests that pytest finds with `arguments`; `collect` before anything else."""
+    """The Hypothesis tests that pytest finds with `arguments`.
+
+    Call `configure` and then `collect` before anything else.
+    """
 
     __test__ = False
 
@@ -50,18 +55,18 @@ class TestSuite:
         self._interceptor = Interceptor(self.patches)
         self._watcher = Watcher(self._interceptor)
         self.left_out: dict[str, list[str]] = {}
-        """For each reason, the tests and files that pytest saw and that are not among `tests`."""
+        """The tests and files that pytest saw but that are not in `tests`, grouped by reason."""
         self._items: dict[str, Any] = {}
         self.root = pathlib.Path()
-        """pytest's root folder: where the project is."""
+        """pytest's root folder, which is taken as the root of the project."""
 
     @property
     def tests(self) -> tuple[str, ...]:
-        """Ids of the Hypothesis tests, in pytest's order."""
+        """The IDs of the Hypothesis tests, in pytest's order."""
         return tuple(self._items)
 
     def configure(self, ready: Callable[[], None]) -> None:
-        """Read the project's configuration of pytest. FarmError when pytest refuses it.
+        """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
 
         `ready` is called once `root` is known, before any conftest.py is imported.
         """
@@ -70,27 +75,28 @@ class TestSuite:
 
         def begins(config: Any) -> None:
             self.root = pathlib.Path(config.rootpath)
-            # As with `python -m pytest` there, but behind all else: an installed package wins.
+            # Add the root as `python -m pytest` does, but last, so an installed package wins.
             sys.path.append(str(self.root))
             ready()
 
         self._watcher.begins = begins
 
-        # Coverage begins here, before all options are read.
+        # pytest-cov starts in this hook, before all options are read.
         pytest.hookimpl(hookwrapper=True)(Watcher.pytest_load_initial_conftests)
         pytest.hookimpl(hookwrapper=True)(Watcher.pytest_runtest_call)
         unpatched.remember()
         try:
             with self.patches.applied():
                 self._config = _prepareconfig([*self._arguments, *_ALWAYS], [self._watcher])
-        except (pytest.UsageError, SystemExit, Exception) as error:  # conftest.py may raise all
+        # Conftest.py may raise anything.
+        except (pytest.UsageError, SystemExit, Exception) as error:
             given = shlex.join(self._arguments)
             raise FarmError(f"pytest {given}: {first_line(error)}") from error
         keep_quiet(self._config.option)
-        self._leave_out(_TAKES_FAULTS)  # the farm reads where the process died
+        self._leave_out(_TAKES_FAULTS)  # the farm installs its own handler to locate crashes
 
     def collect(self) -> None:
-        """Import the tests. FarmError in pytest's words when that fails, or there are none."""
+        """Collect the tests. Raise FarmError if pytest fails or finds no Hypothesis test."""
         import pytest
 
         session = self._session = pytest.Session.from_config(self._config)
@@ -171,15 +177,17 @@ class TestSuite:
     def turn(
         self, test: str, body: Body, after: str | None, explicit: Callable[[str], bool]
     ) -> Ended:
-        """Set the test up, let `body` run its test cases, tear it down.
+        """Run one time slice: set up the test, let `body` run its test cases, and tear it down.
 
-        `after` is the test whose turn is next: what both need (fixtures of their module) stays.
-        `explicit` takes the label of a call, and returns whether to run its explicit examples.
+        `after` is the test that runs next. Fixtures that both tests share, such as those of their
+        module, stay set up. `explicit` takes the label of a call, and returns whether to run its
+        explicit examples.
         """
         import pytest
 
         item = self._items[test]
-        # What stays is what holds the next item; the same test is to be set up anew.
+        # pytest keeps the scopes that contain `nextitem`. To set up the same test again, pass its
+        # parent.
         behind = item.parent if after == test else self._items.get(after or "")
         if _is_expected_to_fail(item):
             self._tear_down(behind)
@@ -190,29 +198,29 @@ class TestSuite:
         try:
             with self.patches.applied():
                 item.config.hook.pytest_runtest_protocol(item=item, nextitem=behind)
-        except (pytest.exit.Exception, KeyboardInterrupt) as error:  # by a fixture: pytest ends
+        except (pytest.exit.Exception, KeyboardInterrupt) as error:  # a fixture ended pytest
             left = first_line(error)
         ended = self._watcher.end()
-        if left is not None:  # what fails now is a fixture of other tests, for its own reasons
+        if left is not None:  # any teardown failure now comes from a fixture of other tests
             return dataclasses.replace(self.close(), reason=f"setup failed: {left}")
         if ended.error is None:
             return ended
         return dataclasses.replace(ended, test=self._user_of(ended.error) or test)
 
     def close(self) -> Ended:
-        """Tear down what stayed up between turns; says what failed there."""
+        """Tear down the fixtures that stayed set up between time slices, and return any failure."""
         return self._tear_down(None)
 
     def _tear_down(self, behind: Any) -> Ended:
         try:
             with self.patches.applied():
                 self._session._setupstate.teardown_exact(behind)
-        except BaseException as error:  # a fixture may raise all
+        except BaseException as error:  # a fixture may raise anything
             return Ended(error=error, test=self._user_of(error))
         return Ended()
 
     def _user_of(self, error: BaseException) -> str:
-        """A test that uses the fixture that failed; empty when it was none."""
+        """Return a test that uses the fixture that raised `error`, or else an empty string."""
         codes = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
         for name, item in self._items.items():
             for several in item._fixtureinfo.name2fixturedefs.values():
@@ -222,28 +230,28 @@ class TestSuite:
 
     @unpatched.unpatched  # a test case may import a module
     def is_own(self, path: str) -> bool:
-        """Whether a file is part of the project: below its root, and not installed there."""
+        """Return whether a file is project code: below the root, and not an installed package."""
         place = pathlib.Path(path)
         if not place.is_relative_to(self.root) or place.is_relative_to(sys.prefix):
             return False
         return _OUTSIDE.isdisjoint(place.relative_to(self.root).parts)
 
     def installed(self) -> tuple[str, ...]:
-        """Top-level modules of the project's own distribution, if it is installed."""
+        """Return the top-level modules of the project's own distribution, if it is installed."""
         return own_modules(self.root)
 
 
 def suite(argument: str) -> TestSuite:
-    """The suite that `pytest ARGUMENT` means, not yet collected; options may follow the path."""
+    """Return the uncollected suite for `pytest ARGUMENT`. Options may follow the path."""
     try:
-        import pytest  # noqa: F401 - only whether it is there
+        import pytest  # noqa: F401 - only tests whether pytest is installed
     except ModuleNotFoundError as error:
         raise MissingError("tests of pytest need pytest: pip install pytest") from error
     return TestSuite(shlex.split(argument))
 
 
 def _is_expected_to_fail(item: Any) -> bool:
-    """Whether a mark `xfail` applies, its condition looked at by pytest, or unittest's own."""
+    """Return whether an `xfail` mark or unittest's `expectedFailure` applies to the test."""
     from _pytest.skipping import evaluate_xfail_marks
 
     if any(getattr(part, "__unittest_expecting_failure__", False) for part in (item.obj, item.cls)):

@@ -12,7 +12,7 @@ from fuzzfarm.targets.pytest.calls import Calls, Interceptor
 from fuzzfarm.targets.support.unpatched import unpatched
 
 _QUIET: Final = {"numprocesses": 0, "dist": "no", "no_cov": True, "timeout": 0, "reruns": 0}
-"""Options of plugins (xdist, cov, timeout, rerunfailures) that would take over how tests run."""
+"""The option values that keep xdist, cov, timeout and rerunfailures from changing how tests run."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -24,16 +24,16 @@ class Ended:
     reason: str = ""
     """Why the test cannot run."""
     meant: bool = False
-    """Whether the suite intends that, as a skip does."""
+    """Whether the suite intends the test not to run, as with a skip mark."""
     test: str = ""
-    """The test whose fixture failed, which may be another one."""
+    """The test whose fixture failed, which may differ from the test that ran."""
     in_call: bool = False
     """Whether `error` comes from the test function rather than from a fixture."""
     calls: Calls | None = None
 
 
 class Watcher:
-    """The plugin. It also switches the interceptor on while a test function runs."""
+    """The pytest plugin. It also enables the interceptor while a test function runs."""
 
     def __init__(self, interceptor: Interceptor) -> None:
         self.broken: dict[str, str] = {}
@@ -43,7 +43,7 @@ class Watcher:
         self.collected: list[Any] = []
         self.deselected = 0
         self.begins: Callable[[Any], None] = lambda _config: None
-        """Called with the configuration before the project's own code is imported."""
+        """A function that receives pytest's configuration before the project's code is imported."""
         self._interceptor = interceptor
         self._ended = Ended()
         self._folders: list[str | None] = []
@@ -54,7 +54,7 @@ class Watcher:
         self._ended, self._folders = Ended(calls=calls), []
 
     def end(self) -> Ended:
-        """Return how the test ended, and leave a directory that its function stayed in."""
+        """Return how the test ended. Undo a change of directory that the test function left."""
         self._interceptor.calls = None
         match self._folders:
             case [str(before), after] if before != after == _working_directory():

@@ -1,7 +1,7 @@
-"""Keeps timers from interrupting `connect` while the sandbox's monitor examines it.
+"""Keeps timers from interrupting `connect` while the sandbox's monitor examines the call.
 
-Python takes an interrupted `connect` for one that is in progress. One that the monitor has not let
-through yet never starts, so the socket would seem connected and fail on its first use.
+Python assumes that an interrupted `connect` is still in progress. A call that the monitor has not
+yet allowed never starts, so the socket would seem connected and fail on its first use.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _set_mask: Final = importlib.import_module("_signal").pthread_sigmask
 
 
 def defer_signals() -> None:
-    """Have every later `connect` of a Python socket deliver these signals only once it returns."""
+    """Patch `socket.socket` so that these signals are blocked during each `connect` call."""
     for name in ("connect", "connect_ex"):
         setattr(socket.socket, name, _deferring(getattr(_socket.socket, name)))
 
@@ -29,7 +29,8 @@ def _deferring(method: Any) -> Any:
         try:
             _set_mask(signal.SIG_BLOCK, _TIMERS)
             return method(self, address)
-        except Exception as error:  # without this frame, the crash has the same ID as elsewhere
+        # Drop this frame, so that the wrapper does not change the crash ID.
+        except Exception as error:
             error.__traceback__ = error.__traceback__ and error.__traceback__.tb_next
             raise
         finally:

@@ -1,4 +1,4 @@
-"""Finds the secrets of this process: in variables with telling names, in URLs, and by settings."""
+"""Finds secrets in the environment: by variable name, inside URLs, and from project settings."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from fuzzfarm.targets.support.settings_tables import read
 
 TABLE: Final = "tool.fuzzfarm.secrets"
 SHORTEST: Final = 6
-"""Characters of the shortest value that is masked because of its variable's name."""
+"""The minimum length of a value that is masked because of its variable's name."""
 SHORTEST_NAMED: Final = 4
-"""Characters of the shortest value that is masked because the settings name its variable."""
+"""The minimum length of a value that is masked because the settings list its variable."""
 
 Secrets = dict[str, tuple[str, ...]]
 """The secret texts in each variable, by the variable's name."""
@@ -49,9 +49,9 @@ class Settings:
     """The table `[tool.fuzzfarm.secrets]`. Its entries are variable names or glob patterns."""
 
     mask: tuple[str, ...] = ()
-    """Variables that are secret, whatever their names are."""
+    """The variables to treat as secret, whatever their names are."""
     ignore: tuple[str, ...] = ()
-    """Variables that only look secret."""
+    """The variables that look secret but must not be masked."""
 
 
 def settings() -> Settings:
@@ -94,7 +94,7 @@ def _is_name(entry: object) -> bool:
 
 
 def _server_passwords(servers: Any) -> list[str]:
-    """Return the variables that hold server passwords. `attached` reports malformed entries."""
+    """Return the variables that hold server passwords, ignoring malformed server entries."""
     entries = servers.values() if isinstance(servers, Mapping) else ()
     names = (entry.get("password") for entry in entries if isinstance(entry, Mapping))
     return [name for name in names if isinstance(name, str) and name]
@@ -135,7 +135,7 @@ def _is_credential(name: str) -> bool:
 def _by_name(value: str) -> Iterator[str]:
     """Yield the secret part of a value whose variable is named like a credential."""
     if "://" in value and (url := re.fullmatch(r"[a-z][\w+.-]*://[^\s/]*(\S*)", value)):
-        # The host is no secret, but the path of a webhook is.
+        # The host is not secret, but the path of a webhook is.
         if re.search(r"[\w-]{16}", url[1]):
             yield url[1].lstrip("/")
     elif not _is_trivial(value) and not _is_path(value):
@@ -148,7 +148,7 @@ def _embedded(value: str) -> Iterator[str]:
     """Yield the passwords and tokens in the URLs and connection strings of a value."""
     for user, password in re.findall(_LOGIN, value) if "://" in value else ():
         if not password:
-            yield from [user] if len(user) >= 16 else []  # a token in the place of the user
+            yield from [user] if len(user) >= 16 else []  # a token used as the user name
         elif _is_trivial(password):  # the word alone is too common to be masked everywhere
             yield f"{user}:{password}@"
         else:

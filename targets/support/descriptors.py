@@ -1,7 +1,8 @@
-"""File descriptors for memory and for processes, also in a Python that was built without them.
+"""Opens file descriptors for memory files and processes, even if Python lacks the functions.
 
-The builds of conda-forge lack both functions of `os`: they are made for older C libraries. This
-module is imported before the first child starts, so it imports next to nothing.
+conda-forge's builds target older C libraries, so they have neither `os.memfd_create` nor
+`os.pidfd_open`. This module is imported before the first child process starts, so it imports very
+little.
 """
 
 from __future__ import annotations
@@ -10,26 +11,29 @@ import os
 import sys
 
 _PIDFD_OPEN = 434
-"""Number of the system call, the same on x86-64 and Arm."""
+"""The system call number of `pidfd_open`, which is the same on x86-64 and Arm."""
 _CLOSE_ON_EXEC = 1
 
 
 def of_memory(name: str) -> int:
-    """Descriptor of a new, empty file in memory."""
+    """Return the descriptor of a new, empty in-memory file."""
     if hasattr(os, "memfd_create"):
         return os.memfd_create(name)
     return _called("memfd_create", name.encode(), _CLOSE_ON_EXEC)
 
 
 def of_process(pid: int) -> int:
-    """Descriptor that is readable once a process has ended; ProcessLookupError when it is gone."""
+    """Return a descriptor that becomes readable when the process exits.
+
+    Raise ProcessLookupError if the process no longer exists.
+    """
     if hasattr(os, "pidfd_open"):
         return os.pidfd_open(pid)
     return _called("syscall", _PIDFD_OPEN, pid, 0)
 
 
 def _called(function: str, *arguments: int | bytes) -> int:
-    """Result of a function of the C library; OSError when it fails."""
+    """Call a function of the C library, and return its result. Raise OSError if it fails."""
     import ctypes
 
     result: int = getattr(ctypes.CDLL(None, use_errno=True), function)(*arguments)
@@ -39,7 +43,7 @@ def _called(function: str, *arguments: int | bytes) -> int:
 
 
 def open_closed_streams() -> None:
-    """Lead standard streams that are closed nowhere: the next file would get their number."""
+    """Open `/dev/null` for each closed standard stream, so that no other file gets its number."""
     for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
         if getattr(sys, name) is None:
             descriptor = os.open(os.devnull, os.O_RDWR)
@@ -48,5 +52,5 @@ def open_closed_streams() -> None:
 
 
 def discard(descriptor: int) -> None:
-    """Lead what is written to a descriptor nowhere from now on."""
+    """Redirect a descriptor to `/dev/null`."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)

@@ -1,20 +1,22 @@
-"""Mistakes of the user, in one line: what was given, what is possible, what to do next."""
+"""The errors for users' mistakes. Each message is one line with the cause and the fix."""
 
 from __future__ import annotations
 
 MAX_MESSAGE = 300
-"""Characters of someone else's error message that fit into one line."""
+"""The maximum length of another program's error message when it is quoted in one of ours."""
 
 
 class FarmError(Exception):
-    """A user's mistake: one line, exit code 2. Never a crash of a subject, never our own bug."""
+    """A user's mistake. The command prints the one-line message and exits with code 2.
+
+    It is never used for a crash of a subject or for a bug in the farm.
+    """
 
     exit_code = 2
 
 
 class MissingError(FarmError):
-    """The error for what is required and not there (a package, a program, a version): exit code
-    3."""
+    """A required package, program or version is missing. The command exits with code 3."""
 
     exit_code = 3
 
@@ -24,6 +26,6 @@ class ServerGoneError(MissingError):
 
 
 def one_line(error: BaseException) -> str:
-    """Someone else's error message on one line, cut if it is long."""
+    """Return the message of an exception on one line, truncated if it is long."""
     text = " ".join(str(error).split())
     return text if len(text) <= MAX_MESSAGE else text[: MAX_MESSAGE - 1] + "…"

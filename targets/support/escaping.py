@@ -1,8 +1,8 @@
 """Escapes text so that it can neither control a terminal nor act as a GitHub workflow command.
 
-The runner of GitHub Actions obeys a line that starts with `::` after whitespace, and `##[` anywhere
-in a line. Each format has its own way to write the last character of these without changing what
-the document means.
+The GitHub Actions runner executes a line that starts with `::` after optional whitespace, and `##[`
+anywhere in a line. Each output format has its own way to escape the last character of these markers
+without changing the document's meaning.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ def for_terminal(text: str) -> str:
 
 
 def without_commands(text: str, escape: str = "\\x{:02x}") -> str:
-    """Return the text with the last character of each `::` and `##[` that is a command escaped.
+    """Return the text with the last character of each `::` or `##[` command marker escaped.
 
-    `escape` is the format for the code of that character.
+    `escape` is the format string for the code of that character.
     """
     if text.isascii() and "::" not in text and "##[" not in text:
         return text

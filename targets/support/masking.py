@@ -17,13 +17,13 @@ from fuzzfarm.targets.support.errors import FarmError
 
 MASK: Final = "***"
 END_PART: Final = 12
-"""Characters from which the beginning or the end of a secret is masked wherever it appears."""
+"""The minimum length of a secret's prefix or suffix that is masked wherever it appears."""
 INNER_PART: Final = 20
-"""Characters from which any other part of a secret is masked."""
+"""The minimum length of any other part of a secret that is masked."""
 CUT_PART: Final = 4
-"""Characters from which the beginning or the end of a secret is masked next to a cut."""
+"""The minimum length of a secret's prefix or suffix that is masked where text was truncated."""
 WORD: Final = 8
-"""Characters below which a secret of only letters or only digits must be a whole word."""
+"""The length below which a secret of only letters or only digits is masked only as a whole word."""
 
 # Every match of END_PART characters contains one of the samples that are taken from a text. The
 # time of a search therefore depends on the length of the text, and not on the number of secrets.
@@ -40,7 +40,7 @@ class Found(NamedTuple):
 
 
 class _Index:
-    """The spellings of all secrets, prepared for searching."""
+    """The encoded and quoted forms of all secrets, indexed for searching."""
 
     def __init__(self, secrets: dict[str, tuple[str, ...]]) -> None:
         from fuzzfarm.targets.support import (
@@ -58,13 +58,13 @@ class _Index:
         for text in self.variables:
             for at in range(len(text) - _SAMPLE + 1) if len(text) >= END_PART else ():
                 known = self.samples.setdefault(text[at : at + _SAMPLE], [])
-                # A repetitive secret has one sample at many offsets. The first ones find it.
+                # A repetitive secret has the same sample at many offsets. The first few suffice.
                 if len(known) < _STRIDE or known[-_STRIDE][0] is not text:
                     known.append((text, at))
 
     @functools.cached_property
     def ends(self) -> tuple[dict[str, str], dict[str, str]]:
-        """The variable of each short beginning of a secret, and that of each short end."""
+        """Two mappings to variable names: from short prefixes of secrets, and from suffixes."""
         sizes, items = range(CUT_PART, END_PART), self.variables.items()
         heads = {text[:size]: name for text, name in items for size in sizes}
         return heads, {text[-size:]: name for text, name in items for size in sizes}
@@ -99,7 +99,7 @@ class _Index:
                     yield Found(at - offset + first, at - offset + last, self.variables[secret])
 
     def at_cuts(self, text: str, *, cut: bool) -> Iterator[Found]:
-        """Yield the short remains of secrets next to an ellipsis, and at the ends of a cut text."""
+        """Yield short parts of secrets next to an ellipsis and, with `cut`, at the text's ends."""
         cuts = [(len(text), 0)] if cut else []
         if "…" in text or "..." in text:
             cuts += [found.span() for found in re.finditer(r"…|\.{3,}", text)]
@@ -129,7 +129,7 @@ def _folded(text: str) -> str:
 
 
 class Masker:
-    """A set of secrets. It is false if it is empty, and then costs nothing."""
+    """Finds and masks a set of secrets. An empty masker is falsy and skips all searching."""
 
     def __init__(self, secrets: dict[str, tuple[str, ...]]) -> None:
         self.secrets = secrets
@@ -150,14 +150,14 @@ class Masker:
         return sorted((*index.whole(text), *index.parts(text), *index.at_cuts(text, cut=cut)))
 
     def in_input(self, data: bytes) -> list[Found]:
-        """Return the secrets in an input, in order. Dots in an input are no sign of a cut."""
+        """Return the secrets in an input, in order. Dots in an input do not mean truncation."""
         if not self.secrets:
             return []
         text = _folded(data.decode("latin-1"))
         return sorted((*self._index.whole(text), *self._index.parts(text)))
 
     def text(self, text: str, *, cut: bool = False) -> str:
-        """Return the text with `***` in the place of each secret.
+        """Return the text with each secret replaced by `***`.
 
         >>> Masker({"TOKEN": ("dummy-4711",)}).text("login failed: DUMMY-4711")
         'login failed: ***'
@@ -165,12 +165,12 @@ class Masker:
         return _replaced(text, self.find(text, cut=cut))
 
     def data(self, data: bytes, *, cut: bool = False) -> bytes:
-        """Return the bytes with `***` in the place of each secret."""
+        """Return the bytes with each secret replaced by `***`."""
         found = self.find(data, cut=cut)
         return _replaced(data.decode("latin-1"), found).encode("latin-1") if found else data
 
     def value(self, value: Any) -> Any:
-        """Return a value of JSON with all of its strings masked, except for the keys."""
+        """Return a JSON value with all of its strings masked, except for the keys."""
         if isinstance(value, str):
             return self.text(value)
         if isinstance(value, dict):
@@ -179,7 +179,7 @@ class Masker:
 
 
 def spans(found: Iterable[tuple[int, int] | Found]) -> tuple[tuple[int, int], ...]:
-    """Return the ranges in order, with those joined that overlap or touch."""
+    """Return the ranges in order, merging those that overlap or touch."""
     joined: list[tuple[int, int]] = []
     for start, end in sorted((one[0], one[1]) for one in found):
         if joined and start <= joined[-1][1]:
@@ -190,7 +190,7 @@ def spans(found: Iterable[tuple[int, int] | Found]) -> tuple[tuple[int, int], ..
 
 
 def blanked(data: bytes, ranges: Iterable[tuple[int, int]]) -> bytes:
-    """Return the bytes with an asterisk in the place of each byte in the ranges."""
+    """Return the data with each byte in the ranges replaced by an asterisk."""
     shown = bytearray(data)
     for start, end in ranges:
         shown[start:end] = b"*" * len(shown[start:end])
@@ -231,5 +231,5 @@ def hidden(data: bytes) -> bytes:
 
 
 def mask(text: str, *, cut: bool = False) -> str:
-    """Return the text without the secrets of this process."""
+    """Return the text with the secrets of this process masked."""
     return current().text(text, cut=cut)

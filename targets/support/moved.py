@@ -60,7 +60,10 @@ MOVED = {
     "world.real": "toolkit.world.real_sockets",
     "world.stuck": "toolkit.world.hang_detection",
 }
-"""Old name → current name, both below `fuzzfarm.targets`. A package takes its modules along."""
+"""The current name for each old name, both relative to `fuzzfarm.targets`.
+
+The entry of a package also applies to its modules.
+"""
 _ORIGINAL = {current: old for old, current in MOVED.items()}
 
 
@@ -80,7 +83,7 @@ def original_name(module: str) -> str:
 
 
 def _translated(module: str, table: dict[str, str]) -> str:
-    """Replace the longest prefix of a module's name that the table has."""
+    """Translate the longest prefix of the module's name that is in the table."""
     if not module.startswith(_PREFIX):
         return module
     name = prefix = module.removeprefix(_PREFIX)

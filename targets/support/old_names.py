@@ -129,12 +129,12 @@ def _alias(finder: _MovedFinder | _UnprefixedFinder, name: str, current: str) ->
 
 
 def _is_ours(spec: ModuleSpec, room: str) -> bool:
-    """Whether a module lies in this room of the farm, by whatever way."""
+    """Return whether a module is in the given top-level package of the farm, following symlinks."""
     places = [spec.origin] if spec.has_location else [*(spec.submodule_search_locations or ())]
     own = os.path.realpath(f"{_PLACE}/{room}")
     return any(f"{os.path.realpath(place or '')}/".startswith(f"{own}/") for place in places)
 
 
 def _is_farm(entry: str) -> bool:
-    """Whether the rooms can be found from this entry of `sys.path`: it is the farm's checkout."""
+    """Return whether this entry of `sys.path` is a checkout of the farm."""
     return os.path.exists(f"{entry or '.'}/{_FARM}/{ROOMS[0]}")  # noqa: PTH110 - slow pathlib

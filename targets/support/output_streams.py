@@ -1,4 +1,4 @@
-"""Guards stdout and stderr: everything that a command prints is masked and escaped on its way."""
+"""Wraps stdout and stderr to mask secrets and escape control sequences in all output."""
 
 from __future__ import annotations
 
@@ -12,14 +12,15 @@ from fuzzfarm.targets.support import escaping
 from fuzzfarm.targets.support.masking import mask
 
 _CONTEXT: Final = 80
-"""Characters of an unfinished line that are remembered, because the next write may complete a
-workflow command."""
+"""The number of characters of an unfinished line that are remembered, because the next write may
+complete a workflow command.
+"""
 
 
 def printable(text: str, *, masked: bool = False) -> str:
-    """Return the text as it may be printed. `masked` means that it has no secrets any more.
+    """Return the text masked and escaped for printing. `masked` means it is already masked.
 
-    A JSON document stays valid: only its strings change, and they get the escapes of JSON.
+    A JSON document stays valid: only its strings change, and they use JSON escapes.
     """
     hidden = text if masked else mask(text)
     shown = escaping.for_terminal(hidden)
@@ -29,10 +30,10 @@ def printable(text: str, *, masked: bool = False) -> str:
 
 
 class Guard:
-    """A text stream in front of another one.
+    """A text stream that masks and escapes text before it writes it to another stream.
 
-    It holds back an unfinished line until the next flush, so that a secret is also found when it
-    is written in pieces.
+    It holds back an unfinished line until the next flush, so that a secret is also found when it is
+    written in pieces.
     """
 
     encoding = "utf-8"
@@ -67,7 +68,7 @@ class Guard:
             self.stream.write(self.continued(printable(waiting)))
 
     def continued(self, text: str) -> str:
-        """Return escaped text as it may follow the unfinished line that was already written."""
+        """Escape a workflow command that `text` would complete on the line already written."""
         line = self._line
         if line:
             line = escaping.without_commands(line)
@@ -80,10 +81,10 @@ class Guard:
 
 
 class _Documents(io.RawIOBase):
-    """The binary side of a guard, which takes whole documents in UTF-8.
+    """The binary `buffer` of a guard, which accepts whole documents in UTF-8.
 
-    They are not masked here, because that could break their syntax. They are made of crashes and
-    events, which are masked when they are read.
+    The documents are not masked here, because that could break their syntax. They are built from
+    crashes and events, which are masked when they are read.
     """
 
     def __init__(self, guard: Guard) -> None:
@@ -117,13 +118,14 @@ def guarded() -> Iterator[None]:
     finally:
         sys.stdout, sys.stderr = before
         for guard in guards:
-            with contextlib.suppress(OSError):  # the reader has left, and the exit code is settled
+            # The reader has closed the pipe, and the exit code is already decided.
+            with contextlib.suppress(OSError):
                 guard.release()
 
 
 def unguarded(stream: object) -> TextIO:
-    """Return the stream behind a guard, for a writer of deliberate escape sequences or commands.
+    """Return the stream that a guard wraps, for writing intended escape sequences or commands.
 
-    That writer must pass all foreign text through `printable`.
+    The caller must pass all untrusted text through `printable`.
     """
     return stream.stream if isinstance(stream, Guard) else cast(TextIO, stream)

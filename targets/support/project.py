@@ -1,4 +1,4 @@
-"""The user's project: the folder whose `pyproject.toml` has settings for the farm."""
+"""Finds the user's project: the folder whose `pyproject.toml` has settings for the farm."""
 
 from __future__ import annotations
 
@@ -13,12 +13,15 @@ SETTINGS = (
     *("targets", "tests", "servers", "nightly", "release", "audit", "apps"),
     *("sandbox", "secrets"),
 )
-"""Keys of the table `[tool.fuzzfarm]`."""
+"""The valid keys of the `[tool.fuzzfarm]` table."""
 
 
 def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | None:
-    """The nearest `pyproject.toml` with a `[tool.fuzzfarm]` table at or above `start`, and that
-    table; FarmError when a `pyproject.toml` on the way is no TOML."""
+    """Return the nearest `pyproject.toml` with a `[tool.fuzzfarm]` table, and that table.
+
+    The search goes upwards from `start`. Return None if there is no such file. Raise FarmError if a
+    `pyproject.toml` on the way is not valid TOML.
+    """
     start = start.resolve()
     for folder in (start, *start.parents):
         file = folder / "pyproject.toml"
@@ -39,8 +42,11 @@ def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | N
 
 @functools.lru_cache(maxsize=16)
 def _tools_of(file: pathlib.Path, _state: tuple[int, ...]) -> Any:
-    """The `[tool]` table of a TOML file in this state. Each command asks for it several times, and
-    to parse a large one takes longer than all else that a short command does."""
+    """Return the `[tool]` table of a TOML file. `_state` invalidates the cache on a change.
+
+    Each command needs the table several times, and parsing a large file takes longer than the rest
+    of a short command.
+    """
     import tomllib
 
     return tomllib.loads(text_of(file.read_bytes())).get("tool", {})

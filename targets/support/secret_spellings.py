@@ -1,4 +1,4 @@
-"""The ways in which a secret appears in text: quoted, escaped and encoded."""
+"""Lists the forms in which a secret can appear in text: quoted, escaped and encoded."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from typing import Final
 
 SHORTEST_PART: Final = 8
-"""Characters of the shortest encoded form, or single line of a secret, that is looked for."""
+"""The minimum length of an encoded form, or of a single line of a secret, that is searched for."""
 _HTML: Final = {"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#x27;"}
 
 
 def of(secret: str) -> set[str]:
-    """Return the spellings of a secret.
+    """Return all forms in which a secret can appear in text.
 
     >>> sorted(one for one in of("pass word") if one.startswith("pass"))
     ['pass word', 'pass%20word', 'pass+word']

@@ -1,4 +1,4 @@
-"""Tables of the user's `pyproject.toml` as dataclasses: what is wrong in one is told in a line."""
+"""Converts tables of the user's `pyproject.toml` to dataclasses, with one-line errors."""
 
 from __future__ import annotations
 
@@ -22,8 +22,12 @@ _WORDS = {
 
 
 def read(kind: type[T], told: object, where: str, **known: object) -> T:
-    """A table as an object of a dataclass. FarmError, which begins with `where`, when it is none,
-    has other keys, or a value of another type. `known` are fields that the table does not have."""
+    """Return a TOML table as an instance of the dataclass `kind`.
+
+    `known` supplies the fields that do not come from the table. Raise FarmError, with a message
+    that begins with `where`, if the value is not a table, or has an unknown key, a missing key or a
+    value of the wrong type.
+    """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
     if not isinstance(told, Mapping):
         raise FarmError(f"{where} must be a table with {', '.join(hints)}")
@@ -42,7 +46,7 @@ def read(kind: type[T], told: object, where: str, **known: object) -> T:
 
 
 def _needed(kind: Any) -> list[dataclasses.Field[Any]]:
-    """Fields without a value of their own."""
+    """Return the fields of a dataclass that have no default."""
     absent = dataclasses.MISSING
     return [
         field
@@ -52,7 +56,7 @@ def _needed(kind: Any) -> list[dataclasses.Field[Any]]:
 
 
 def _fitting(value: object, hint: Any) -> Any:
-    """The value as a field of this type has it; None: it does not fit."""
+    """Return the value converted to the field type `hint`, or None if it has the wrong type."""
     of: Any = {tuple[str, ...]: str, tuple[dict[str, Any], ...]: dict}.get(hint)
     if of is not None:
         fits = isinstance(value, list) and all(isinstance(item, of) and item for item in value)

@@ -23,14 +23,14 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.removal import remove_tree
 
 PREFIX: Final = "fuzzfarm-"
-"""Start of the names of the farm's folders in the system's temporary folder."""
+"""The prefix of the farm's folders in the system's temporary folder."""
 LOCK: Final = ".lock"
 NEW_S: Final = 60.0
-"""Age in seconds below which an earlier release may not have locked its folder yet."""
+"""The age in seconds below which an earlier release may not have locked its folder yet."""
 _EARLIER: Final = re.compile(
     r"fuzzfarm-(cluster|functions|mariadb|members|path|release|rogue|sqlformat|world)-[a-z0-9_]{8}"
 )
-"""Names of the folders of earlier releases, whose lock files are empty."""
+"""The pattern for the folders of earlier releases, whose lock files are empty."""
 
 
 def own_folder(prefix: str) -> pathlib.Path:
@@ -70,9 +70,9 @@ def sweep(prefix: str = PREFIX, parent: pathlib.Path | None = None) -> None:
 
 
 def abandoned(prefix: str = PREFIX, parent: pathlib.Path | None = None) -> Iterator[pathlib.Path]:
-    """Yield this user's folders whose processes are gone, each locked until the next is asked for.
+    """Yield this user's folders whose processes are gone. Each is locked while it is yielded.
 
-    They are looked for in `parent`, or else in the system's temporary folder.
+    The search covers `parent`, or else the system's temporary folder.
     """
     try:
         parent = parent or pathlib.Path(tempfile.gettempdir())

@@ -1,4 +1,4 @@
-"""Text as editors and shells save it: with a byte-order mark, as UTF-16, with any line end."""
+"""Decodes text files that may have a byte-order mark, UTF-16 or UTF-32, and any line endings."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ import codecs
 from typing import Final
 
 _MARKS: Final = {
-    codecs.BOM_UTF32_LE: "utf-32-le",  # it begins with the mark of UTF-16
+    codecs.BOM_UTF32_LE: "utf-32-le",  # first, because this mark begins with that of UTF-16
     codecs.BOM_UTF32_BE: "utf-32-be",
     codecs.BOM_UTF16_LE: "utf-16-le",
     codecs.BOM_UTF16_BE: "utf-16-be",
 }
 HEAD_BYTES: Final = 256
-"""Bytes at the beginning of a file that tell its encoding."""
+"""The number of bytes at the beginning of a file that are used to detect its encoding."""
 
 
 def encoding_of(data: bytes) -> str:
-    """Name of the encoding that a mark or the place of zero bytes tells; else UTF-8."""
+    """Detect the encoding from a byte-order mark or the pattern of zero bytes. Default to UTF-8."""
     for mark, name in _MARKS.items():
         if data.startswith(mark):
             return name
@@ -28,8 +28,11 @@ def encoding_of(data: bytes) -> str:
 
 
 def text_of(data: bytes, errors: str = "strict", encoding: str = "") -> str:
-    """Text of a file, without its mark, each line ended by a line feed. ValueError names the line
-    that is no Unicode, unless `errors` says what becomes of it."""
+    """Decode the content of a file, remove its byte-order mark, and normalize its line endings.
+
+    `errors` is as in `bytes.decode`. With `strict`, raise ValueError with the number of the line
+    that cannot be decoded.
+    """
     encoding = encoding or encoding_of(data)
     try:
         text = data.decode(encoding, errors)

@@ -22,13 +22,13 @@ _STANDARD: Final = (
     *("os", "posixpath", "genericpath", "io", "pathlib", "pathlib._local", "tempfile", "fcntl"),
     *("time", "json", "hashlib", "gzip", "linecache", "tokenize", "traceback"),
 )
-"""Modules that the farm calls while a test is set up."""
+"""The modules that the farm calls while a test's fixtures are active."""
 _BUILT_IN: Final = ("open", "print")
 _IMPORTERS: Final = (
     "fuzzfarm.",
     *("hypothesis.database", "hypothesis.configuration", "hypothesis.internal.charmap"),
 )
-"""Modules whose imported names pyfakefs and freezegun replace as well."""
+"""The modules whose imported names pyfakefs and freezegun replace as well."""
 _IMPORTED: Final = (types.ModuleType, types.FunctionType, types.BuiltinFunctionType, type)
 _DELETED: Final = object()
 
@@ -77,7 +77,7 @@ _known: Final[set[str]] = set()
 
 
 def remember() -> None:
-    """Record the originals in modules that are new since the last call. No patch may be applied."""
+    """Record the originals in newly imported modules. Call this only while no patch is active."""
     if not _standard:
         modules = [name for name in _STANDARD if name in sys.modules]
         _standard.append(_Namespace(vars(sys.modules["builtins"]), _BUILT_IN))
@@ -105,7 +105,7 @@ def _is_from_standard(value: Any) -> bool:
 
 
 class Patches:
-    """A context in which the patches are undone. `applied` has them in effect again inside it."""
+    """A context manager that undoes the test's patches. `applied` restores them inside it."""
 
     def __init__(self) -> None:
         self._undone: list[_Patch] = []
@@ -120,7 +120,7 @@ class Patches:
                 namespace.restore(self._undone)
 
     def apply(self) -> None:
-        """Put back what `undo` took away."""
+        """Reapply the patches that `undo` removed."""
         undone, self._undone = self._undone, []
         for assign, name, value in undone:
             assign(name, value)

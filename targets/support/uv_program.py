@@ -1,4 +1,4 @@
-"""The program uv, which makes environments and installs packages."""
+"""Locates uv, the program that creates environments and installs packages."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fuzzfarm.targets.support.errors import MissingError
 
 
 def find_uv() -> str:
-    """Path of the uv program; MissingError when there is none."""
+    """Return the path of the uv program. Raise MissingError if it is not installed."""
     try:
         import uv
 

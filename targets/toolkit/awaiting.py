@@ -16,7 +16,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 _LOOP: Final = "fuzzfarm.targets.toolkit.event_loop"
 _PLAIN: Final = frozenset((bool, int, float, str, bytes, tuple, list, dict))
-"""The usual types of results. Asking whether one is awaitable would take a microsecond."""
+"""The most common result types. They skip the test for an awaitable, which takes a microsecond."""
 
 
 def checking(check: Callable[[Any, Any], object], where: str) -> Callable[[Any, Any], object]:
@@ -40,7 +40,10 @@ def checking(check: Callable[[Any, Any], object], where: str) -> Callable[[Any, 
 
 
 def made(result: Any) -> Any:
-    """Return what an adapter made, awaited if necessary. The tasks that it starts keep running."""
+    """Return an adapter's result, awaited if necessary.
+
+    Tasks that the adapter starts keep running.
+    """
     if not inspect.isawaitable(result):
         return result
     from fuzzfarm.targets.toolkit import event_loop
@@ -49,15 +52,16 @@ def made(result: Any) -> Any:
 
 
 def await_steps(machine: Any, where: str) -> None:
-    """Have the rules, invariants and teardown of a state machine class awaited from now on.
+    """Wrap the rules, invariants and teardown of a state machine class so that they are awaited.
 
-    Tasks last from one step to the next, and are cancelled after the teardown.
-    Raise FarmError, beginning with `where`, if a step is a generator.
+    Tasks last from one step to the next, and are cancelled after the teardown. Raise FarmError,
+    with a message that begins with `where`, if a step is a generator.
     """
     if not isinstance(machine, type) or "_steps_are_awaited" in vars(machine):
         return
     for step in _steps_of(machine):
-        # Hypothesis rejects any result of a step without a bundle, so only those may be generators.
+        # A step with a target bundle may return a generator as a value for that bundle. Hypothesis
+        # rejects any result of the other steps.
         has_bundle = bool(getattr(step, "targets", ()))
         function = _stepping(step.function, f"{where}: {step.function.__name__}", has_bundle)
         object.__setattr__(step, "function", function)  # an invariant is a frozen dataclass
@@ -109,7 +113,7 @@ def _tearing_down(teardown: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 
 def _prepare(function: object, where: str) -> None:
-    """Reject a generator function, and import the loop now if it is sure to be needed."""
+    """Reject a generator function. For a coroutine function, import the event loop right away."""
     while isinstance(function, functools.partial):
         function = function.func
     for one in (function, type(function).__call__):

@@ -1,4 +1,4 @@
-"""CPU time of one run: how long it takes, and where; a run that takes too long is interrupted."""
+"""Measures the CPU time of one call, finds where it is spent, and interrupts a slow call."""
 
 from __future__ import annotations
 
@@ -19,23 +19,26 @@ from fuzzfarm.targets.toolkit import resource
 Run = Callable[[bytes], object]
 
 CAP_S: Final = 0.8
-"""A run is interrupted after so long."""
+"""The CPU seconds after which a timed call is interrupted."""
 LOOKS: Final = 25
-"""Looks at the stack that say where time is spent,"""
+"""The number of stack samples that are taken to find where the time is spent."""
 LOOK_S: Final = 0.01
-"""and the time between two of them."""
+"""The CPU seconds between two stack samples."""
 
 
 bare: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
-"""A context in which the subject runs without instrumentation. A worker puts there what does so."""
+"""A context manager in which the subject runs without instrumentation.
+
+The default does nothing, and a worker replaces it.
+"""
 
 
 class _Capped(BaseException):
-    """A run took longer than it may; past `except Exception` of the code under test."""
+    """Interrupts a slow call. An `except Exception` in the code under test does not catch it."""
 
 
 def timed(run: Run, data: bytes) -> float:
-    """CPU seconds of one run, or about `CAP_S` if it was interrupted."""
+    """Return the CPU seconds of `run(data)`. The call is interrupted after about `CAP_S`."""
     started = time.thread_time()
     with contextlib.suppress(_Capped), _alarm(_interrupt, CAP_S):
         run(data)
@@ -43,9 +46,9 @@ def timed(run: Run, data: bytes) -> float:
 
 
 def exceeds(run: Run, data: bytes, limit_s: float) -> bool:
-    """Whether one run takes more CPU time than that; it is interrupted as soon as it has.
+    """Return whether `run(data)` takes more than `limit_s` of CPU time, and interrupt it if so.
 
-    Where no clock may judge, it runs all the same, and never does.
+    In deterministic mode (`resource.steady`), make the call without a limit and return False.
     """
     if resource.steady:
         run(data)
@@ -62,10 +65,11 @@ def exceeds(run: Run, data: bytes, limit_s: float) -> bool:
 
 
 def hottest(run: Run, data: bytes) -> str:
-    """Words for the deepest function that most of the time is spent below; empty: not known.
+    """Return `", in MODULE.FUNCTION"` for the deepest function under which most time is spent.
 
-    Two causes in one package are two crashes, so the place belongs to the name of the crash. Off
-    the main thread nothing can look.
+    The text becomes part of the crash ID, so that two slow functions in one package give two
+    crashes. Return an empty string if the function is unknown. That is always so outside the main
+    thread, where the stack cannot be sampled.
     """
     if threading.current_thread() is not threading.main_thread():
         return ""
@@ -88,7 +92,7 @@ def hottest(run: Run, data: bytes) -> str:
 
 
 def _deepest(stacks: list[list[str]]) -> str:
-    """The last function on the way that four of five stacks share."""
+    """Return the deepest function of the call path that at least 80 % of the stacks share."""
     place = ""
     shared = stacks
     for depth in itertools.count():
@@ -103,10 +107,11 @@ def _deepest(stacks: list[list[str]]) -> str:
 
 @contextlib.contextmanager
 def _alarm(handler: Callable[[int, FrameType | None], None], every_s: float) -> Iterator[None]:
-    """A context in which `handler` is called after so much CPU time, again and again.
+    """Call `handler` after every `every_s` seconds of CPU time while the context is active.
 
-    Signals reach only the main thread; elsewhere nothing is called. No garbage is collected: what
-    is raised within a callback of the collector is lost, and its pauses are not the subject's.
+    Signals reach only the main thread, so the handler is never called in other threads. Garbage
+    collection is disabled, because an exception raised in a collector callback is lost, and because
+    collection pauses must not count against the subject.
     """
     collecting = gc.isenabled()
     gc.disable()
@@ -126,7 +131,7 @@ def _ringing(handler: Callable[[int, FrameType | None], None], every_s: float) -
     armed = True
 
     def ring(number: int, frame: FrameType | None) -> None:
-        if armed:  # one that is late must not hit what comes after
+        if armed:  # a late signal must not interrupt the code after the context
             handler(number, frame)
 
     before = signal.signal(signal.SIGPROF, ring)

@@ -1,7 +1,8 @@
-"""Landmarks of code that cannot be instrumented, seen by a check: they count as coverage.
+"""Custom coverage features, which a check records for code that cannot be instrumented.
 
-A server in another language shows no branches, but it answers: a check says which answers it got,
-and inputs that got a new one are kept and changed further.
+A server in another language exposes no branch coverage, but its replies can stand in for it. The
+check records which kinds of reply it received. An input that produces a new kind is added to the
+corpus and mutated further.
 """
 
 from __future__ import annotations
@@ -10,23 +11,27 @@ from collections.abc import Callable, Hashable
 from typing import Final
 
 PLACES: Final = 1 << 14
-"""Landmarks that can be told apart; two may share a place."""
+"""The number of coverage counters for custom features. Two features may share a counter."""
 
 
 def _unheard(_place: int) -> None:
-    """The listener outside of a run: nobody asks."""
+    """Ignore a feature. This is the listener while no engine is running."""
 
 
 _tell: Callable[[int], None] = _unheard
 
 
 def reach(*landmark: Hashable) -> None:
-    """Say that this execution came by a landmark, named by a few plain values."""
+    """Record a custom coverage feature for this execution.
+
+    The arguments identify the feature. Use a few plain values, as in `reach("GET", status)`.
+    """
     if _tell is not _unheard:
-        _tell(hash(landmark) % PLACES)  # the same in each worker: their hash seeds are
+        # All workers have the same hash seed, so they agree on the index.
+        _tell(hash(landmark) % PLACES)
 
 
 def listen(tell: Callable[[int], None]) -> None:
-    """Have `tell` called with the place of each landmark, a number below `PLACES`."""
-    global _tell  # noqa: PLW0603 - one engine in a process
+    """Register a function that receives each feature's counter index, a number below `PLACES`."""
+    global _tell  # noqa: PLW0603 - a process has only one engine
     _tell = tell

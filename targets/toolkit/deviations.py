@@ -1,7 +1,7 @@
-"""Declared exceptions: how a subject may break a promise, and why that is fair.
+"""Known deviations: accepted ways in which a subject differs from what a check expects.
 
-Each is counted when it excuses something, so that one that is no longer needed can be told: a run
-names in its journal, for each job, those that excused nothing.
+Each use of a deviation is counted, so that obsolete ones can be found. A run's event log lists the
+deviations that each job never used.
 """
 
 from __future__ import annotations
@@ -12,21 +12,24 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 fired: Final[collections.Counter[str]] = collections.Counter()
-"""Name of each exemption declared in this process → how often it excused something."""
+"""The number of uses of each deviation that is declared in this process, by name."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Exemption:
-    """A way in which subjects may differ from what a check expects."""
+    """A known deviation: an accepted way in which a subject differs from what a check expects."""
 
     name: str
     reason: str
-    """Where it is documented, or why it is fair."""
+    """Where the behaviour is documented, or why it is acceptable."""
     applies: Callable[..., bool]
-    """Condition: whether it excuses a case. The check says which arguments it gets."""
+    """A predicate that is true for the cases that the deviation covers.
+
+    The check defines its arguments.
+    """
 
     def excuses(self, *what: object) -> bool:
-        """Whether it applies to `what`; counted when it does."""
+        """Return whether the deviation covers the case `what`, and count the use if it does."""
         if not self.applies(*what):
             return False
         fired[self.name] += 1
@@ -34,11 +37,11 @@ class Exemption:
 
 
 def declare(exemptions: Iterable[Exemption]) -> None:
-    """Note that a check of this process may ask these."""
+    """Register the deviations that a check in this process may use."""
     for exemption in exemptions:
         fired.setdefault(exemption.name, 0)
 
 
 def silent() -> tuple[str, ...]:
-    """Names of the exemptions declared in this process that have excused nothing, sorted."""
+    """Return the sorted names of the deviations that this process declared but never used."""
     return tuple(sorted(name for name, count in fired.items() if not count))

@@ -1,7 +1,7 @@
-"""Dictionaries in the format of libFuzzer and AFL: one `"word"` or `name="word"` a line.
+"""Reads dictionaries in the libFuzzer and AFL format: one `"word"` or `name="word"` per line.
 
-More is read than libFuzzer takes: letters beyond ASCII, the usual escapes of C, and a comment
-behind an entry. Engines get the words, never the file.
+The parser accepts more than libFuzzer does: non-ASCII characters, the common C escapes, and a
+comment after an entry. Engines therefore receive the parsed words instead of the file.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _LETTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": b"\
 
 
 def read(path: pathlib.Path) -> list[bytes]:
-    """The words of a file. FarmError names file, line and cause."""
+    """Return the words of a dictionary file, or raise FarmError with the file, line and cause."""
     try:
         return entries(text_of(path.read_bytes()))
     except OSError as error:
@@ -29,7 +29,7 @@ def read(path: pathlib.Path) -> list[bytes]:
 
 
 def entries(text: str) -> list[bytes]:
-    """The words of a text, its letters as UTF-8. ValueError names the line."""
+    """Return the words of a dictionary's text as UTF-8. Raise ValueError for a malformed line."""
     found = []
     for number, line in enumerate(map(str.strip, text.split("\n")), 1):
         if not line or line.startswith("#"):

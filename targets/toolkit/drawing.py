@@ -1,8 +1,8 @@
-"""Decisions of a grammar, whoever makes them: a pseudo-random generator, Hypothesis, or bytes.
+"""The sources of the decisions from which a grammar builds an input.
 
-A grammar is a function `build(draw) -> bytes`. From a `random.Random` it makes inputs at the speed
-of a mutator; from Hypothesis it makes the same inputs as choices that shrink; from the bytes of an
-input it makes what that input stands for.
+A grammar is a function `build(draw) -> bytes`, and `draw` has one of three sources. A
+`random.Random` is fast enough for a mutator. Hypothesis generates the same inputs from choices that
+it can shrink. `FromBytes` decodes the decisions from the bytes of a fuzzer's input.
 """
 
 from __future__ import annotations
@@ -18,19 +18,23 @@ T = TypeVar("T")
 
 
 class Draw(Protocol):
-    """A source of decisions. Simple ones first: Hypothesis shrinks towards low and early."""
+    """The source of the random decisions that a grammar's `build` function makes.
+
+    Put the simplest alternative first, because Hypothesis shrinks towards small numbers and early
+    items.
+    """
 
     def integer(self, low: int, high: int) -> int:
-        """A whole number from `low` to `high`, both included."""
+        """Return an integer from `low` to `high`, inclusive."""
 
     def chance(self, probability: float) -> bool:
-        """True with about this probability; False is simpler."""
+        """Return True with about this probability. Shrinking prefers False."""
 
     def choice(self, items: Sequence[T]) -> T:
-        """One of `items`, which are not empty."""
+        """Return one of `items`, which must not be empty."""
 
     def binary(self, low: int, high: int) -> bytes:
-        """Between `low` and `high` arbitrary bytes."""
+        """Return arbitrary bytes with a length from `low` to `high`, inclusive."""
 
 
 class _FromRandom:
@@ -86,11 +90,13 @@ class _FromHypothesis:
 
 
 class FromBytes:
-    """A `Draw` that reads its decisions from `data`, one after the other.
+    """A `Draw` that decodes its decisions from consecutive bytes of `data`.
 
-    So every input means something, and a changed byte changes one decision; what is missing counts
-    as zeros, which are the simplest. Inputs that users keep stand for the decisions that they were
-    kept for: a subclass says how many bytes a decision takes, and never changes it.
+    Every byte string is valid, and changing a byte changes one decision. Bytes after the end of
+    `data` count as zeros, which select the simplest alternatives.
+
+    A subclass may define how many bytes a decision consumes. That number must never change later,
+    because stored inputs would then decode to different decisions.
     """
 
     __slots__ = ("at", "data")
@@ -102,46 +108,46 @@ class FromBytes:
 
     @property
     def left(self) -> int:
-        """Number of the bytes that were not read yet; 0: every further decision is the simplest."""
+        """The number of unread bytes. At 0, every further decision is the simplest one."""
         return max(0, len(self.data) - self.at)
 
     def take(self, size: int) -> bytes:
-        """The next `size` bytes, fewer at the end."""
+        """Consume and return the next `size` bytes, or fewer at the end of the data."""
         taken = self.data[self.at : self.at + size]
         self.at += size
         return taken
 
     def width(self, span: int) -> int:
-        """Number of bytes that say which of `span` numbers is meant."""
+        """Return the number of bytes that a choice among `span` values consumes."""
         return ((span - 1).bit_length() + 7) // 8
 
     def integer(self, low: int, high: int) -> int:
-        """A whole number from `low` to `high`, both included."""
+        """Return an integer from `low` to `high`, inclusive."""
         span = high - low + 1
         size = self.width(span)
         return low + int.from_bytes(self.take(size).ljust(size, b"\0"), self.order) % span
 
     def chance(self, probability: float) -> bool:
-        """True for about that share of the values of one byte, the high ones."""
+        """Consume one byte, and return whether it is in the top `probability` of byte values."""
         return int.from_bytes(self.take(1)) >= 256 - round(probability * 256)
 
     def choice(self, items: Sequence[T]) -> T:
-        """One of `items`; the first for zero."""
+        """Return one of `items`. Zero bytes select the first item."""
         return items[self.integer(0, len(items) - 1)]
 
     def binary(self, low: int, high: int) -> bytes:
-        """Between `low` and `high` bytes as they come, filled up with zeros."""
+        """Decode a length from `low` to `high`, and return that many bytes, padded with zeros."""
         size = self.integer(low, high)
         return self.take(size).ljust(size, b"\0")
 
 
 def from_random(rng: random.Random) -> Draw:
-    """Decisions by a pseudo-random generator."""
+    """Return a `Draw` that takes its decisions from a pseudo-random generator."""
     return _FromRandom(rng)
 
 
 def strategy(build: Callable[[Draw], bytes]) -> SearchStrategy[bytes]:
-    """A Hypothesis strategy whose examples are what `build` makes."""
+    """Return a Hypothesis strategy that generates its examples with `build`."""
     from hypothesis import strategies
 
     @strategies.composite
@@ -152,5 +158,5 @@ def strategy(build: Callable[[Draw], bytes]) -> SearchStrategy[bytes]:
 
 
 def some(draw: Draw, low: int, high: int) -> int:
-    """A count from `low` to `high`, small ones more often."""
+    """Return a count from `low` to `high`, biased towards small values."""
     return draw.integer(low, max(low, min(high, draw.integer(low, high))))

@@ -17,14 +17,15 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Final, cast
 
 CANCEL_S: Final = 0.1
-"""The wall seconds that leftover tasks get to react to their cancellation."""
+"""The wall-clock seconds that leftover tasks get to react to their cancellation."""
 
 _in_adapter: Final = contextvars.ContextVar("in_adapter", default=False)
-"""Whether the code that runs was started by an adapter, directly or through tasks and callbacks."""
+"""Whether an adapter started the running code, directly or through tasks and callbacks."""
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """An event loop that survives a fork and reports an interruption wherever it lands."""
+    """An event loop that survives a fork and propagates an interruption from any task or
+    callback."""
 
     def __init__(self) -> None:
         # With epoll, all forks would share one set of watched descriptors in the kernel.
@@ -35,7 +36,7 @@ class _Loop(asyncio.SelectorEventLoop):
         self._interruption: BaseException | None = None
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        """Return a new task, which is spared if an adapter started it."""
+        """Return a new task. A task that an adapter starts is exempt from cancellation."""
         task: asyncio.Task[Any] = super().create_task(coro, **options)
         if _in_adapter.get():
             self.spared.add(task)
@@ -58,7 +59,7 @@ class _Loop(asyncio.SelectorEventLoop):
         self.pid = os.getpid()
 
     def run_until(self, is_over: Callable[[], bool]) -> None:
-        """Run until a stop after which `is_over` holds. Raise an interruption that came up."""
+        """Run the loop until it stops and `is_over()` is true. Re-raise any interruption."""
         while not is_over():
             self.run_forever()
             error, self._interruption = self._interruption, None
@@ -73,7 +74,8 @@ class _Loop(asyncio.SelectorEventLoop):
 
     def _interrupt(self, error: BaseException | None) -> None:
         if error is not None and not hasattr(error, "_has_interrupted"):
-            vars(error)["_has_interrupted"] = True  # each task that awaits it ends with it, too
+            # Every task that awaits this task raises the same error.
+            vars(error)["_has_interrupted"] = True
             self._interruption = self._interruption or error
             self.stop()
 
@@ -82,7 +84,7 @@ _loop: _Loop | None = None
 
 
 def run_check(awaitable: Awaitable[Any]) -> Any:
-    """Return the result of a check, and cancel the tasks that it leaves behind."""
+    """Await the result of a check, cancel the tasks that the check left running, and return it."""
     try:
         return run_step(awaitable)
     finally:
@@ -101,7 +103,8 @@ def run_adapter(awaitable: Awaitable[Any]) -> Any:
 def run_step(awaitable: Awaitable[Any]) -> Any:
     """Return the result of an awaitable, and leave its tasks running.
 
-    While the loop runs, return the awaitable itself: the caller is a coroutine that awaits it.
+    If the loop is already running, return the awaitable itself: the caller is then a coroutine that
+    awaits it.
     """
     loop = _current()
     if loop.is_running():
@@ -112,7 +115,7 @@ def run_step(awaitable: Awaitable[Any]) -> Any:
     task.add_done_callback(lambda _: loop.stop())
     try:
         loop.run_until(task.done)
-    except BaseException as error:  # a hang, which has to show where the check stands
+    except BaseException as error:  # for a hang, the traceback must show where the check is waiting
         vars(error)["_has_interrupted"] = True
         if not task.done():
             error.__traceback__ = _through(task, error.__traceback__)
@@ -122,7 +125,7 @@ def run_step(awaitable: Awaitable[Any]) -> Any:
 
 
 def cancel_leftovers() -> None:
-    """Cancel the tasks that an execution left behind, as `asyncio.run` does."""
+    """Cancel the tasks that an execution left running, as `asyncio.run` does."""
     loop = _loop
     if loop is None or loop.is_running() or loop.is_closed():
         return
@@ -164,16 +167,17 @@ def _cancel(loop: _Loop, tasks: list[asyncio.Task[Any]], deadline: float) -> Non
 
 
 def _give_up(loop: _Loop, tasks: list[asyncio.Task[Any]]) -> None:
-    """End tasks that ignore their cancellation, or whose wake-up an interruption has lost."""
+    """End tasks that ignore their cancellation, or that lost their wake-up in an interruption."""
     for task in tasks:
         task.add_done_callback(_forget)
-        with contextlib.suppress(Exception):  # its clean-up may fail, since it cannot wait any more
+        # The coroutine's clean-up may fail, because it cannot await anything.
+        with contextlib.suppress(Exception):
             cast("Any", task.get_coro()).close()
         task.cancel()  # its next step finds the coroutine closed, and ends the task
     loop.stop()
     loop.run_forever()  # one iteration
     for task in tasks:
-        asyncio.Future.cancel(task)  # for those that have no next step
+        asyncio.Future.cancel(task)  # for tasks that will never take another step
 
 
 def _forget(task: asyncio.Future[Any]) -> None:
@@ -183,13 +187,16 @@ def _forget(task: asyncio.Future[Any]) -> None:
 
 
 def _is_interruption(error: object) -> bool:
-    """Return whether an error is meant to end the execution, as a hang is. asyncio keeps those."""
+    """Return whether an error, such as a hang, must end the execution.
+
+    asyncio would otherwise store or log such an error instead of propagating it.
+    """
     usual = (Exception, asyncio.CancelledError, GeneratorExit, SystemExit, KeyboardInterrupt)
     return isinstance(error, BaseException) and not isinstance(error, usual)
 
 
 def _through(task: object, trace: types.TracebackType | None) -> types.TracebackType | None:
-    """Return a traceback with the calls that a task waits in, before those of the event loop."""
+    """Return the traceback with the task's suspended calls inserted before the loop's frames."""
     inner = trace.tb_next if trace else None
     for frame in reversed(list(_waiting_calls(task))):
         inner = types.TracebackType(inner, frame, max(frame.f_lasti, 0), frame.f_lineno or 0)

@@ -1,7 +1,7 @@
-"""Planted bugs of reference subjects, switched on by name: what a check must not be blind to.
+"""Switches on injected bugs in reference subjects, to test that the checks find them.
 
-A reference asks `on("name")` where the fault sits; a process has at most one fault, planted before
-its subject is made.
+A reference subject calls `on("name")` at the location of the bug. A process has at most one active
+bug, which is switched on before the subject is created.
 """
 
 from __future__ import annotations
@@ -13,24 +13,27 @@ _planted = ""
 
 
 def on(name: str) -> bool:
-    """Whether this fault is planted in this process. Ask once per object, not per byte."""
+    """Return whether the injected bug with this name is active in this process.
+
+    Call it once per object rather than in an inner loop.
+    """
     return name == _planted
 
 
 def name() -> str:
-    """The fault that is planted in this process, for one that it starts; empty: none."""
+    """Return the name of the active bug, or an empty string, to pass on to a child process."""
     return _planted
 
 
 def plant(name: str) -> None:
-    """Plant this fault for the rest of the process; the empty name removes it."""
-    global _planted  # noqa: PLW0603 - the one switch of the process, like a module's constant
+    """Switch on this bug for the rest of the process. An empty name switches it off."""
+    global _planted  # noqa: PLW0603 - the active bug is a process-wide setting
     _planted = name
 
 
 @contextlib.contextmanager
 def planted(name: str) -> Iterator[None]:
-    """A context in which this fault is planted; what was planted before comes back."""
+    """Switch on this bug while the context is active, then restore the previous one."""
     before = _planted
     plant(name)
     try:

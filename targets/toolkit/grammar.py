@@ -1,7 +1,7 @@
-"""What the inputs of a check look like: how one is made, changed, and cut into pieces.
+"""Describes the format of a check's inputs, in order to generate, mutate and minimize them.
 
-A check names its grammar as one reference, `grammar="module:GRAMMAR"`. From `build` alone come the
-mutator, the Hypothesis strategy and the pieces that a minimizer removes whole.
+A check names its grammar with one reference, `grammar="module:GRAMMAR"`. Only `build` is required.
+The mutator, the Hypothesis strategy and the minimizer's tokenizer all have defaults.
 """
 
 from __future__ import annotations
@@ -21,15 +21,17 @@ if TYPE_CHECKING:  # pragma: no cover - Hypothesis takes long to import
 
 Tokens = list[bytes]
 Mutate = Callable[[bytes, int, random.Random], bytes]
-"""`mutate(data, max_size, random)`: a changed `data` or a new input, at most `max_size` bytes."""
+"""A mutator: `mutate(data, max_size, rng)` returns a mutation of `data` or a new input, of at most
+`max_size` bytes.
+"""
 MAX_TOKENS: Final = 400
-"""Tokens that one mutation looks at; what follows is kept as it is."""
+"""The number of leading tokens that a mutation may change. The rest of the input is kept."""
 MAX_ROUNDS: Final = 4
 _WORD: Final = re.compile(rb"\w+|\s+|.", re.DOTALL)
 
 
 def words(data: bytes) -> Tokens:
-    """Words, white space and single bytes of `data`; they join to it."""
+    """Split `data` into words, runs of whitespace and single bytes, without dropping any byte."""
     return _WORD.findall(data)
 
 
@@ -38,8 +40,10 @@ def editing(
     tokens: Callable[[bytes], Tokens],
     edit: Callable[[Draw, Tokens], None],
 ) -> Mutate:
-    """A mutator that gives what `build` makes, or its input with one to three edits of its tokens;
-    `edit` changes them in place."""
+    """Return a mutator that either builds a new input or edits the tokens of the given one.
+
+    The mutator calls `edit(draw, tokens)` one to three times, and `edit` changes the list in place.
+    """
 
     def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
         draw = drawing.from_random(rng)
@@ -59,25 +63,37 @@ def _one(_tokens: Tokens, at: int) -> int:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Grammar:
-    """How inputs of one form are made, changed and taken apart."""
+    """A description of valid inputs, used to generate, mutate and minimize them.
+
+    Only `build` is required. The other fields make mutations fit the format better.
+    """
 
     build: Callable[[Draw], bytes]
-    """A whole input, mostly valid."""
+    """`build(draw)` generates a complete input, which should usually be valid."""
     piece: Callable[[Draw], bytes] | None = None
-    """Piece that stands within an input; None: another whole one."""
+    """`piece(draw)` generates a fragment to insert into an input. The default is to use `build`."""
     tokens: Callable[[bytes], Tokens] = words
-    """Pieces that join to the input, whatever it is."""
+    """`tokens(data)` splits any input, valid or not, into tokens that concatenate to that input."""
     unit: Callable[[Tokens, int], int] = _one
-    """Index behind the unit (a nested value) that starts at a token."""
+    """`unit(tokens, at)` returns the index just after the syntactic unit, such as a nested value,
+    that starts at `tokens[at]`.
+
+    By default, each token is a unit.
+    """
     wraps: Sequence[tuple[bytes, bytes]] = ()
-    """Pairs of bytes that may stand before and behind a unit."""
+    """Pairs of a prefix and a suffix, such as `(b"[", b"]")`, that a mutation may put around a
+    unit.
+    """
     fresh: float = 0.3
-    """Share of inputs made new, without the one given."""
+    """The fraction of mutations that discard the given input and start from a newly built one."""
     change: Mutate | None = None
-    """A mutator of its own; None: tokens are changed, exchanged, repeated, nested."""
+    """A custom mutator.
+
+    It replaces the default one, which inserts, removes, swaps, repeats and nests tokens.
+    """
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
-        """A changed or a new input of at most `max_size` bytes."""
+        """Return a mutation of `data` or a new input, of at most `max_size` bytes."""
         if self.change is not None:
             return self.change(data, max_size, rng)
         draw = drawing.from_random(rng)
@@ -99,19 +115,22 @@ class Grammar:
         return changed[:max_size]
 
     def strategy(self) -> SearchStrategy[bytes]:
-        """A Hypothesis strategy of the inputs that `build` makes."""
+        """Return a Hypothesis strategy that generates inputs with `build`."""
         return drawing.strategy(self.build)
 
     def part(self, draw: Draw) -> bytes:
-        """Piece to put into an input."""
+        """Return a new fragment to insert into an input."""
         return self.build(draw) if self.piece is None else self.piece(draw)
 
     def cuts(self, data: bytes) -> list[int]:
-        """Positions between tokens."""
+        """Return the byte offset at which each token of `data` ends."""
         return list(itertools.accumulate(map(len, self.tokens(data))))
 
     def end(self, tokens: Tokens, at: int) -> int:
-        """Index behind the unit at `at`, at least one token."""
+        """Return the index just after the unit that starts at `at`.
+
+        A unit has at least one token.
+        """
         return max(at + 1, min(self.unit(tokens, at), len(tokens)))
 
 
@@ -148,7 +167,7 @@ def _swap(_grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
 
 
 def _splice(grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
-    """Put one unit of the document in the place of another, or beside it."""
+    """Copy one unit of the input, and either replace another unit with it or insert it there."""
     start = _at(tokens, draw)
     unit = tokens[start : grammar.end(tokens, start)]
     at = _at(tokens, draw)

@@ -1,17 +1,17 @@
-"""The linear-time oracle: repeats a part of an input until it is long, and times what that costs.
+"""The linear-time oracle: it grows an input by repeating a part, and measures the CPU time.
 
-Lines and bytes (`resource.py`) do not see what C code does inside one line: a regular expression
-that backtracks, a search that starts over, a string built by copying. CPU time does. It is noisy,
-so a verdict needs a ratio, not a time: when the input doubles twice, time must not grow ninefold,
-and that again in a second measurement that takes the best of several.
+Counting lines and allocations (`resource.py`) misses the work of C code within one line, such as a
+backtracking regular expression, a search that restarts, or a string built by copying. CPU time
+shows that work, but is noisy. The verdict therefore uses a ratio: when the input size doubles
+twice, the time must grow less than ninefold. A second measurement, which takes the best of several
+calls, has to confirm a violation.
 
-Which part is repeated is chosen by the bytes around it, never by chance: the same input gives the
-same verdict, and an input that a minimizer made shorter keeps the parts that mattered. While many
-inputs are tried, those of its parts come first that were measured least: most inputs share most
-of their parts.
+The parts to repeat are chosen by a hash of the bytes around them, never at random. The same input
+thus gives the same verdict, and a minimized input keeps the parts that matter. During fuzzing, the
+parts that were measured least often come first, because most inputs share most of their parts.
 
-Exponential time needs no clock to be sure of, and few bytes: more parts are tried a little longer
-than that, once each.
+Exponential time is obvious after only a few more bytes. So a larger number of parts is also probed,
+each with a short repetition.
 """
 
 from __future__ import annotations
@@ -30,61 +30,75 @@ from fuzzfarm.targets.toolkit.cpu_time import CAP_S, Run, exceeds, hottest, time
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 TRIES: Final = 8
-"""Ways of growing one input that are timed while many inputs are tried."""
+"""The number of growth patterns that are timed for one input during fuzzing."""
 CREDIT_S: Final = 4.0
-"""Seconds that a worker may spend at once on growing the inputs with which it begins: seeds show
-what mutations seldom keep whole, and run only then."""
+"""The extra CPU seconds that a worker may spend on growing its first inputs.
+
+Those are the seeds, which run only once and contain structures that mutations rarely keep intact.
+"""
 FEW: Final = 3
-"""Ways of one of them that are timed."""
+"""The number of growth patterns that are timed for one input on that extra time."""
 CANDIDATES: Final = 20
-"""Ways of which these are chosen, and that are all timed when one input is looked at alone."""
+"""The number of growth patterns to choose from. A replay of a single input times all of them."""
 PROBED: Final = 80
-"""Parts that are repeated for `PROBE_BYTES` more when one input is looked at alone,"""
+"""The number of repetitions, and of insertions, that a replay probes with `PROBE_BYTES` more
+bytes."""
 PROBES: Final = 12
-"""and of one input while many are tried: those that were tried least."""
+"""The number of parts that are probed for one input during fuzzing, least probed first."""
 PROBE_BYTES: Final = 80
 STOP: Final = b"\0"
-"""Ends a repetition in a way that few grammars know, so that backtracking begins."""
+"""A byte that few formats accept. After a repetition, it forces a parser to backtrack."""
 LONGEST_PROBED_BYTES: Final = 1024
-"""A longer input is not probed: where time doubles with every byte, a shorter one shows it."""
+"""The size above which an input is not probed. Exponential time also shows in a shorter input."""
 SHARE: Final = 0.6
-"""Part of the time that timing may take while `resource.every` is above 1."""
+"""The fraction of CPU time that timing may use during fuzzing (`resource.every` above 1)."""
 PROBING: Final = 0.4
-"""Part of that time for trying what is a little longer; the rest is for growing."""
+"""The part of `SHARE` that goes to probes for exponential time. The rest goes to growing inputs."""
 FLOOR_S: Final = 0.001
-"""Shorter times are not compared: a clock's step and a cold cache are as long."""
+"""The shortest time that is compared. Clock resolution and cold caches distort shorter times."""
 SURE_S: Final = 0.05
-"""Growing goes on until a run takes so long, or the limit comes: a machine's other work can hold up
-shorter runs for a while, and looks like a slope."""
+"""The time that a call must take to show superlinear growth, unless the size limit comes first.
+
+Other work on the machine can delay shorter calls enough to look like such growth.
+"""
 SETTLED_S: Final = 0.008
-"""A time that is long enough to say that growth was linear so far, and to leave it at that."""
+"""The time of a call after which growing stops if the growth has been linear so far."""
 ENOUGH_S: Final = 0.25
-"""Growing ends with the first run that takes so long."""
+"""The time of a call after which growing always stops."""
 TWICE: Final = 9.0
-"""Least growth of time over two doublings that is no longer linear: 4 is linear, 4.6 is n log n
-at these sizes, 16 is quadratic."""
+"""The smallest time ratio over two doublings of the size that counts as superlinear.
+
+Linear time gives 4, n log n gives 4.6 at these sizes, and quadratic time gives 16.
+"""
 ONCE: Final = 2.6
-"""Least growth over each of the two: a step, such as a buffer that moves, is no slope."""
+"""The smallest time ratio that each of the two doublings must show.
+
+This rules out a single jump, such as a reallocated buffer.
+"""
 LEAP: Final = 6.0
-"""Growth over one doubling that says enough when it ends above `ENOUGH_S`: exponential, cubic."""
+"""The time ratio over one doubling that is a violation by itself if the call takes at least
+`ENOUGH_S`.
+
+It catches cubic and exponential time.
+"""
 BRIEF_BYTES: Final = 200
 BRIEF_S: Final = 0.25
-"""An input of at most `BRIEF_BYTES` may take so long."""
+"""The CPU seconds that an input of at most `BRIEF_BYTES` may take."""
 _RUNS: Final = (b"\\", b'"', b" ", b"a")
 _LENGTHS: Final = (1, 2, 3, 5, 9)
 _KINDS: Final = bytes(
     ord("a") if chr(byte).isalpha() else ord("0") if chr(byte).isdigit() else byte
     for byte in range(128)
 ) + bytes(range(128, 256))
-"""One letter is as good as another, for choosing a part."""
+"""A translation table that maps all letters to `a` and all digits to `0`, for choosing parts."""
 _NAMED: Final = re.compile(rb"[a0\x80-\xff]")
-"""What is no punctuation, once letters are alike."""
+"""Matches a letter, digit or non-ASCII byte in text that was translated with `_KINDS`."""
 _BRACKETS: Final = ((b"(", b")"), (b"[", b"]"), (b"{", b"}"), (b"<", b">"))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Growth:
-    """One way to make an input longer: repeat `left`, and `right` as often; the rest stays."""
+    """A growth pattern: `head + left * n + middle + right * n + tail` for increasing `n`."""
 
     head: bytes
     left: bytes
@@ -92,26 +106,29 @@ class Growth:
     right: bytes = b""
     tail: bytes = b""
     number: int = dataclasses.field(default=0, kw_only=True)
-    """Number of its place in the order of parts."""
+    """The hash that ranks this pattern among the input's candidates. Lower numbers come first."""
 
     def at(self, size_bytes: int) -> bytes:
-        """The input grown to about `size_bytes`."""
+        """Return the input grown to about `size_bytes`."""
         fixed = len(self.head) + len(self.middle) + len(self.tail)
         times = max(1, (size_bytes - fixed) // (len(self.left) + len(self.right)))
         return self.head + self.left * times + self.middle + self.right * times + self.tail
 
     def told(self) -> str:
-        """What is repeated, and where."""
+        """Describe which bytes are repeated, and where, for the message of a violation."""
         return f"repeated {self.left[:40]!r} {self.right[:40]!r} after {self.head[-40:]!r}"
 
     def key(self) -> int:
-        """Number that parts have in common which look alike between like bytes."""
+        """Return a hash that is equal for patterns that repeat similar bytes in a similar
+        context."""
         parts = (self.head[-2:], self.left, self.right[:2], self.tail[:1])
         return zlib.crc32(b"\0".join(parts).translate(_KINDS))
 
     def start_bytes(self) -> int:
-        """Bytes of everything once, the first size to time: exponential time shows in a few
-        bytes."""
+        """Return the size of the input with one repetition.
+
+        Timing starts at this size, because exponential time shows within a few bytes.
+        """
         return len(self.at(0))
 
 
@@ -124,12 +141,17 @@ def require_linear(
     cuts: Sequence[int] | None = None,
     share: float = SHARE,
 ) -> None:
-    """Violation when CPU time of `run` grows faster than its input, for `data` grown in some way.
+    """Raise Violation if the CPU time of `run` grows faster than the size of its input.
 
-    `run` swallows documented errors. Parts that are repeated begin and end at `cuts`, positions in
-    `data`; None: anywhere. Only a sample of the executions is measured while `resource.every` is
-    above 1: as many as fit into `share` of the time, and none if it is `resource.NEVER`. What `run`
-    raises for a grown input comes through.
+    The input is grown by repeating various parts of `data`, up to `limit_bytes`. The parts begin
+    and end at the byte offsets in `cuts`, or anywhere if `cuts` is None. `oracle` begins the
+    message of the violation, and is part of its crash ID.
+
+    `run(data)` has to catch the subject's documented errors. Any other exception that it raises for
+    a grown input propagates.
+
+    During fuzzing (`resource.every` above 1), only as many executions are measured as fit into the
+    fraction `share` of the CPU time. None is measured if `resource.every` is `resource.NEVER`.
     """
     if not data:
         return
@@ -154,9 +176,10 @@ def require_slope(
     limit_bytes: int = 65536,
     settled_s: float = SETTLED_S,
 ) -> None:
-    """Violation when CPU time of `run` grows faster than its input, grown in this one way.
+    """Raise Violation if the CPU time of `run` grows superlinearly for this one growth pattern.
 
-    Growing ends where it has been linear for `settled_s`. Every call is measured.
+    Growing stops once a call takes `settled_s` and the growth has been linear so far. Unlike
+    `require_linear`, this function does not sample: it measures whenever it is called.
     """
     if resource.steady:
         return
@@ -171,7 +194,7 @@ def require_slope(
 
 
 def require_brief(oracle: str, run: Run, data: bytes) -> None:
-    """Violation when a short input takes long: exponential time needs no growing to be seen."""
+    """Raise Violation if a short input is slow. This finds exponential time without growing it."""
     if len(data) > BRIEF_BYTES:
         return
     if _is_long(run, data):
@@ -182,12 +205,15 @@ def require_brief(oracle: str, run: Run, data: bytes) -> None:
 
 
 def _is_long(run: Run, data: bytes) -> bool:
-    """Whether a run takes longer than a short input may, and again when repeated."""
+    """Return whether `run(data)` takes more than `BRIEF_S` twice in a row."""
     return exceeds(run, data, BRIEF_S) and exceeds(run, data, BRIEF_S)
 
 
 def _require_no_explosion(oracle: str, run: Run, growth: Growth) -> None:
-    """Violation when a few bytes more take longer than any may, with any of three ends."""
+    """Raise Violation if a short repetition makes the input slow.
+
+    The repetition is tried with its tail, without it, and with `STOP` before the tail.
+    """
     for tail in (growth.tail, b"", STOP + growth.tail):
         way = dataclasses.replace(growth, tail=tail)
         grown = way.at(way.start_bytes() + PROBE_BYTES)
@@ -199,10 +225,10 @@ def _require_no_explosion(oracle: str, run: Run, growth: Growth) -> None:
 
 
 def ways(data: bytes, cuts: Sequence[int] | None = None, count: int = TRIES) -> list[Growth]:
-    """At most `count` ways to grow `data`: all of it repeated, brackets nested, parts repeated.
+    """Return up to `count` growth patterns: repeating all of `data`, brackets, or single parts.
 
-    Parts have a number each, made of their bytes and neighbours; those with the lowest numbers are
-    taken. So what a minimizer removes elsewhere does not change the choice.
+    Each part is ranked by a hash of its bytes and their neighbours, and the lowest hashes are
+    chosen. The choice therefore stays the same when a minimizer removes bytes elsewhere.
     """
     found = [Growth(b"", data)]
     for opening, closing in _BRACKETS:
@@ -213,18 +239,18 @@ def ways(data: bytes, cuts: Sequence[int] | None = None, count: int = TRIES) -> 
             )
             break
     for growth in _repetitions(data, cuts, count - len(found)):
-        # Half of them end where the repetition ends: what would have closed it is missing.
+        # Half of the patterns drop the tail, so that the repeated construct is never closed.
         found.append(growth if growth.number & 1 else dataclasses.replace(growth, tail=b""))
     return found
 
 
 def _repetitions(data: bytes, cuts: Sequence[int] | None, count: int) -> list[Growth]:
-    """The first parts of `data` in the order of their numbers, each repeated where it stands."""
+    """Return patterns that repeat the `count` lowest-ranked parts of `data` in place."""
     parts: dict[int, tuple[int, int]] = {}
     numbers: dict[tuple[int, int], int] = {}
     kinds = data.translate(_KINDS)
     for start, end in _spans(data, cuts):
-        # A run is walked once, not from each of its parts: they all have the number of the first.
+        # All parts of a run of equal parts share the hash of the first, so compute it only once.
         before = 2 * start - end
         number = numbers.get((before, start))
         if number is None or kinds[before:start] != kinds[start:end]:
@@ -238,9 +264,10 @@ def _repetitions(data: bytes, cuts: Sequence[int] | None, count: int) -> list[Gr
 
 
 def _insertions(data: bytes, cuts: Sequence[int] | None, count: int) -> list[Growth]:
-    """Runs of what grammars escape, quote or skip, put between parts of `data`.
+    """Return patterns that insert runs of backslashes, quotes, spaces or letters into `data`.
 
-    Those within an open quote come first: what ends a quote is where most grammars look ahead.
+    Positions inside an open quote come first, because most parsers look ahead for the end of a
+    quote.
     """
     kinds = data.translate(_KINDS)
     places: dict[int, Growth] = {}
@@ -253,7 +280,7 @@ def _insertions(data: bytes, cuts: Sequence[int] | None, count: int) -> list[Gro
 
 
 def _spans(data: bytes, cuts: Sequence[int] | None) -> Iterator[tuple[int, int]]:
-    """Start and end of each part that may be repeated."""
+    """Yield the start and end offset of each part that may be repeated."""
     if cuts is not None:
         edges = sorted({0, len(data), *(cut for cut in cuts if 0 < cut < len(data))})
         for index, start in enumerate(edges):
@@ -267,10 +294,10 @@ def _spans(data: bytes, cuts: Sequence[int] | None) -> Iterator[tuple[int, int]]
 
 
 def _number(kinds: bytes, start: int, end: int) -> int:
-    """A number for a part, from its bytes and those beside it; the same all along a run.
+    """Return the rank of a part: a hash of its bytes and of the bytes around it.
 
-    Parts with punctuation get lower ones, parts of nothing else the lowest: what grammars repeat
-    begins, ends or parts something.
+    All parts in a run of equal parts get the same rank. Parts with punctuation rank lower, and pure
+    punctuation lowest, because formats repeat their delimiters and separators.
     """
     part = kinds[start:end]
     left, right = start, end
@@ -287,7 +314,7 @@ def _number(kinds: bytes, start: int, end: int) -> int:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Steep:
-    """Times of three sizes, each twice the one before, that grow too fast."""
+    """A superlinear measurement: the times for a quarter, a half and all of `size_bytes`."""
 
     size_bytes: int
     times_s: tuple[float, float, float]
@@ -299,7 +326,10 @@ class _Steep:
 
 
 def _steep(run: Run, growth: Growth, limit_bytes: int, settled_s: float) -> _Steep | None:
-    """The sizes at which time grew too fast; None: it did not, or the limit came first."""
+    """Double the input size repeatedly, and return the first confirmed superlinear measurement.
+
+    Return None if the growth is linear or the size limit is reached first.
+    """
     size = growth.start_bytes()
     times: list[float] = []
     while size <= limit_bytes:
@@ -313,7 +343,7 @@ def _steep(run: Run, growth: Growth, limit_bytes: int, settled_s: float) -> _Ste
         if times[-1] >= ENOUGH_S:
             return None
         if len(times) > 2 and settled_s <= times[-1] < 5 * times[-3]:
-            # A core that was slower for a while looks the same: the shortest is timed once more.
+            # A slow first measurement can hide superlinear growth, so time the smallest size again.
             times[-3] = min(times[-3], timed(run, growth.at(size // 4)))
             if times[-1] < 5 * times[-3]:
                 return None
@@ -334,7 +364,10 @@ def _grows_too_fast(times: list[float]) -> bool:
 
 
 def _again(run: Run, growth: Growth, size_bytes: int) -> tuple[float, float, float]:
-    """Times for a quarter, a half and all of `size_bytes`; the best of several, in turns."""
+    """Return the times for a quarter, a half and all of `size_bytes`.
+
+    Each is the best of up to three calls, which alternate between the sizes.
+    """
     sizes = (size_bytes // 4, size_bytes // 2, size_bytes)
     best = [CAP_S * 2] * 3
     for turn in range(3):
@@ -345,8 +378,7 @@ def _again(run: Run, growth: Growth, size_bytes: int) -> tuple[float, float, flo
 
 
 class _Sampling:
-    """Which executions are measured: as many as fit into the share of time; and which of its
-    ways."""
+    """The time budget that decides which executions and growth patterns are measured."""
 
     __slots__ = ("credit_s", "measured", "on_credit", "since", "spent_s")
 
@@ -359,7 +391,7 @@ class _Sampling:
 
     @contextlib.contextmanager
     def spending(self) -> Iterator[None]:
-        """What passes within the context is time spent."""
+        """Charge the CPU time spent inside the context to the budget."""
         started = resource.worked_s()
         try:
             yield
@@ -381,7 +413,8 @@ class _Sampling:
     def least_measured(
         self, oracle: str, candidates: Sequence[Growth], tries: int = TRIES
     ) -> Iterator[Growth]:
-        """Ways to grow an input: all of them where it is looked at alone, else `tries`."""
+        """Yield the `tries` least measured candidates during fuzzing, or all of them in a
+        replay."""
         if resource.every <= 1:
             yield from candidates
             return

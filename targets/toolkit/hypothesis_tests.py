@@ -1,4 +1,4 @@
-"""Checks of kind `Property` and `Machine` as ordinary Hypothesis tests over one subject."""
+"""Turns `Property` and `Machine` checks into ordinary Hypothesis tests of one subject."""
 
 from __future__ import annotations
 
@@ -12,9 +12,12 @@ from fuzzfarm.targets.toolkit.references import load
 
 
 def test_of(check: Property | Machine, subject: object, where: str, max_examples: int) -> Any:
-    """A test without parameters, made by `@given`; it keeps nothing in Hypothesis's database.
+    """Return a Hypothesis test without parameters that runs the check against `subject`.
 
-    FarmError, beginning with `where`, when what the check names cannot be loaded or made.
+    `subject` is the object that an adapter returned. The test generates up to `max_examples`
+    examples, does not shrink, and does not use Hypothesis's example database. Raise FarmError, with
+    a message that begins with `where`, if the check's references cannot be loaded or its strategy
+    or machine cannot be created.
     """
     from hypothesis import HealthCheck, Phase, given, settings
 
@@ -46,7 +49,10 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
 
 
 def pieces(data: bytes) -> list[bytes]:
-    """Stored choices one by one, for a minimizer; they join to `data`."""
+    """Split a stored test case into its single choices, for the minimizer.
+
+    The pieces concatenate to `data`. Data that is not a valid test case stays in one piece.
+    """
     from hypothesis.database import choices_from_bytes, choices_to_bytes
 
     choices = choices_from_bytes(data)
@@ -59,5 +65,5 @@ def _made(make: Callable[[], Any], where: str, reference: str) -> Any:
         return make()
     except FarmError:
         raise
-    except Exception as error:  # whatever it raises, the user needs one line, not a trace
+    except Exception as error:  # the user gets one line instead of a traceback
         raise FarmError(f"{where}: {reference} raises {type(error).__name__}: {error}") from error

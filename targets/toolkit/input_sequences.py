@@ -1,8 +1,11 @@
-"""Inputs that one process runs one after the other, as text that a person can read and change.
+"""An editable text format for a sequence of inputs that one process runs in order.
 
-Code with a memory may fail on an input only behind others. Such a row is kept, replayed and made
-smaller like any single input: its first line is `HEAD`, and each other line a bytes literal.
-The inputs of a leak are a row, too. Its first line is `REPEAT`, followed by the expected growth.
+Code that keeps state may fail on an input only after other inputs. Such a sequence is stored,
+replayed and minimized like a single input. Its first line is `HEAD`, and every other line is a
+bytes literal.
+
+The inputs that cause a leak use the same format. Their first line is `REPEAT`, followed by the
+expected growth.
 """
 
 from __future__ import annotations
@@ -22,14 +25,15 @@ _EXPECTED: Final = re.compile(
 
 
 class Expected(NamedTuple):
-    """The resource that a worker ran out of, and its growth per execution; 0 if it did not."""
+    """The leaking resource and its growth per execution, which is 0 unless a worker ran out of
+    it."""
 
     resource: str
     rate: float
 
 
 def repeated(inputs: Sequence[bytes], growth: Expected) -> bytes:
-    """Return the row of a leak.
+    """Return the stored form of the inputs that cause a leak.
 
     >>> row = repeated([b"a"], Expected("memory", 2.5))
     >>> split(row), expected(row), expected(b"a")
@@ -40,13 +44,15 @@ def repeated(inputs: Sequence[bytes], growth: Expected) -> bytes:
 
 
 def expected(data: bytes) -> Expected | None:
-    """Return the growth that the row of a leak expects; None for any other input."""
+    """Return the growth that a leak's input sequence records, or None for any other input."""
     found = _EXPECTED.match(data)
     return None if found is None else Expected(found[2].decode(), float(found[1]))
 
 
 def joined(inputs: Sequence[bytes]) -> bytes:
-    """The row as it is kept; a single input stays as it is.
+    """Return the stored form of a sequence of inputs.
+
+    A single input is stored unchanged.
 
     >>> joined([b"a"]), joined([b"a", b"b"]).splitlines()[1:]
     (b'a', [b"b'a'", b"b'b'"])
@@ -57,7 +63,9 @@ def joined(inputs: Sequence[bytes]) -> bytes:
 
 
 def split(data: bytes) -> tuple[bytes, ...]:
-    """The inputs of a row; what is no row, or a damaged one, is a single input.
+    """Return the inputs of a stored sequence.
+
+    Other data, or a damaged sequence, is one input.
 
     >>> split(b"a"), split(joined([b"a", b"b"]))
     ((b'a',), (b'a', b'b'))

@@ -1,8 +1,9 @@
-"""What a target is made of: subjects, and checks of a kind, all named by lazy references.
+"""The classes that declare a target: its subjects and its kinds of checks.
 
-A reference is a `"module:object"` string. Nothing here imports a subject or an engine, so that
-listing targets is instant, a missing package breaks nothing, and instrumentation always comes
-before the subject's first import.
+A subject is an implementation under test, and a check tests one property of a subject. Both name
+their code with lazy references, which are `"module:object"` strings. Nothing here imports a subject
+or an engine. Listing targets is therefore fast, a missing package breaks nothing, and
+instrumentation is always set up before the subject is first imported.
 """
 
 from __future__ import annotations
@@ -16,15 +17,15 @@ from fuzzfarm.targets.toolkit.permissions import Permissions
 from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
 Reference = str
-"""`"package.module:object"`, imported only where the object is needed."""
+"""A `"package.module:object"` string. The module is imported only when the object is needed."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Inputs:
-    """What the inputs of a subject look like, where that differs from what its check says.
+    """The seeds, dictionary and grammar of one subject, which replace those of a `Fuzz` check.
 
-    Subjects of one target that read different formats each name theirs; the corpus is kept apart
-    by `name`.
+    Use it when the subjects of a target read different formats. Each `name` has a separate corpus.
+    The other fields have the same meaning as in `Fuzz`.
     """
 
     name: str
@@ -34,11 +35,13 @@ class Inputs:
     seeds: str = "seeds"
     dictionary: str | None = "dictionary.txt"
     grammar: Reference | None = None
-    """Reference to a `fuzzfarm.Grammar`, which names the next three above in
-    one."""
+    """A reference to a `Grammar`, which supplies the defaults for `mutate`, `strategy` and
+    `tokens`.
+    """
 
     def parts(self) -> Inputs:
-        """Inputs as these, with the parts of the grammar named one by one."""
+        """Return a copy in which the grammar fills in any unset `mutate`, `strategy` or
+        `tokens`."""
         if self.grammar is None:
             return self
         return dataclasses.replace(
@@ -51,105 +54,125 @@ class Inputs:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Fault:
-    """A planted bug of the target's reference subject, switched on by `--fault`."""
+    """A bug that is injected into the target's reference subject to test that a check finds it.
+
+    `fuzz run --fault NAME` switches one bug on, and `fuzz faults` tries all of them.
+    """
 
     summary: str
     checks: tuple[str, ...] | None = None
-    """Checks that must find it; None: any of them."""
+    """The names of the checks that must find the bug. None means that any check may find it."""
 
 
 def faults_of(**checks: Mapping[str, str]) -> dict[str, Fault]:
-    """Faults by name, from the names and summaries of those that each check must find."""
+    """Return faults by name. Each keyword is a check, mapped to `{fault name: summary}`."""
     return {name: Fault(text, (check,)) for check in checks for name, text in checks[check].items()}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Subject:
-    """How to reach one implementation that checks run against.
+    """An implementation under test, and the adapter that creates it.
 
-    `adapter` names a callable without parameters (but see `argument`); what it returns is handed to
-    every check as `subject`. The adapter turns the implementation's documented errors into the
-    outcome that the checks expect; whatever else escapes is a crash.
+    `adapter` is a reference to a callable, which takes no parameters unless `argument` is set.
+    Every check receives the adapter's result as its `subject` parameter. The adapter has to
+    translate the implementation's documented errors into outcomes that the checks expect. Any other
+    exception that escapes is a crash.
     """
 
     adapter: Reference
     summary: str
     package: str | None = None
-    """Distribution that the implementation comes from; None: it is part of the farm."""
+    """The distribution that provides the implementation, or None if it is part of the farm."""
     instrument: tuple[str, ...] = ()
-    """Modules (with all below them) to instrument for coverage, and whose frames name a crash."""
+    """The modules to instrument for coverage, including their submodules.
+
+    Their stack frames also determine the crash ID.
+    """
     requires: tuple[str, ...] = ()
-    """Requirements that must be met to run it: `"redis>=5"`, or `"program:redis-server"`."""
+    """The requirements for running the subject, such as `"redis>=5"` or
+    `"program:redis-server"`."""
     pins: Mapping[str, tuple[str, ...]] = dataclasses.field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Version range of `package` → requirements that such an old release needs beside it."""
+    """The extra requirements that old releases of `package` need, by version range."""
     inputs: Inputs | None = None
-    """What its inputs look like; None: what the check says."""
+    """The subject's own seeds, dictionary and grammar, or None to use those of the check."""
     argument: str = ""
-    """What the adapter is called with, e.g. `"HOST:PORT"`; selected as `name://ARGUMENT`. Empty: it
-    is called with nothing, and selected by its name."""
+    """A placeholder for the adapter's argument, such as `"HOST:PORT"`.
+
+    Users then select the subject as `name://ARGUMENT`. If this is empty, the adapter is called
+    without an argument.
+    """
     changes: str = ""
-    """What a run does to something that the farm did not start, as a predicate; then it needs the
-    user's consent. Empty: nothing."""
+    """How a run modifies a system that the farm did not start, as a verb phrase such as "writes
+    keys".
+
+    If this is not empty, a run needs the user's consent.
+    """
 
 
 class Running:
-    """Base class of what an adapter returns if it keeps sockets or files between executions."""
+    """The base class for an adapter's result that keeps sockets or files open between
+    executions."""
 
     def close(self) -> None:
-        """Release them, in a process that goes on: a worker just ends."""
+        """Release the sockets and files. Workers do not call this, because they simply exit."""
 
 
 OBJECT: Final = "MODULE:APP"
-"""Argument of a subject that is made of an object in a module of the user's."""
+"""The `Subject.argument` of a subject that wraps an object from one of the user's modules."""
 CHOICES_BYTES: Final = 1 << 16
-"""Room for the choices of one test case: Hypothesis itself ends one at 8 KiB of values."""
+"""The size limit of a stored test case. Hypothesis itself limits a test case to 8 KiB of values."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
     """The base class of all kinds of checks, with the settings that they share.
 
-    Code outside the engines never tests which kind it has. It asks the check, or its engine.
+    Code outside the engines never tests which kind of check it has. It calls a method of the check
+    or of its engine instead.
     """
 
     engine: ClassVar[str]
     """The name of the engine that runs checks of this kind, or a reference to an `Engine`."""
     engine_requires: ClassVar[tuple[str, str] | None] = None
-    """A requirement that the engine adds to the farm's own, and the command that installs it."""
+    """An extra requirement of the engine, and the command that installs it."""
     needs_full_name: ClassVar[bool] = False
     """Whether a run includes the check only when its name is written out."""
 
     subjects: tuple[str, ...] | None = None
-    """Names of the subjects that it applies to; None: all of the target."""
+    """The names of the subjects that the check applies to, or None for all subjects of the
+    target."""
     requires: Mapping[str, tuple[str, ...]] = dataclasses.field(
         default_factory=lambda: MappingProxyType({}), hash=False
     )
-    """Name of a subject → what it requires for this check alone, such as `"program:mariadbd"`."""
+    """The extra requirements of this check by subject name, such as `"program:mariadbd"`."""
     seeds: str = "seeds"
-    """Folder of seed inputs, below the target's corpus folder."""
+    """The folder with the seed inputs, relative to the target's corpus folder."""
     max_size_bytes: int = CHOICES_BYTES
     timeout_s: float = 5.0
-    """CPU seconds that one execution may take before it counts as a hang."""
+    """The CPU seconds that one execution may take before it counts as a hang."""
     memory_mib: int = 1024
-    """Address space that a worker may use beyond what it has once the subject is imported."""
+    """The address space, in MiB, that a worker may allocate after it has imported the subject."""
     weight: float = 1.0
-    """Share of the budget, relative to the other checks of a run."""
+    """The check's share of the time budget, relative to the other checks of a run."""
     sensitive: bool = False
-    """Whether it guards a border (paths, injection, tenants): its crashes are never filed in
-    public."""
+    """Whether the check tests a security boundary, such as path traversal, injection or tenant
+    isolation.
+
+    Crashes of such a check are never filed as public issues.
+    """
     permissions: Permissions | None = None
-    """What the sandbox has to allow for this check; None: what its target declares."""
+    """The access that the sandbox must allow for this check, or None to use the target's."""
 
     if TYPE_CHECKING:  # a field here would come before the positional fields of each kind
 
         @property
         def summary(self) -> str:
-            """One line that states what must hold."""
+            """One line that states the property that the check tests."""
 
     def __post_init__(self) -> None:
-        """ValueError for a number that no run could keep to."""
+        """Raise ValueError if a limit or the weight is not positive."""
         for name in ("max_size_bytes", "timeout_s", "memory_mib", "weight"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name} is {getattr(self, name)}: it must be above 0")
@@ -164,32 +187,49 @@ class Check:
         return usual
 
     def goals(self) -> Mapping[str, str]:
-        """Return what each scenario has to reach, in words. Most kinds have no scenarios."""
+        """Return a description of each scenario's threshold. Most kinds have no scenarios."""
         return {}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Fuzz(Check):
-    """A check of one input: `check(data: bytes, subject)` raises when the promise is broken."""
+    """A check whose inputs are bytes, generated by coverage-guided fuzzing with atheris.
+
+    `check` is a reference to a function `check(data: bytes, subject)`, which raises an exception if
+    the property does not hold. `summary` states that property in one line.
+    """
 
     engine = "atheris"
 
     check: Reference
     summary: str
     grammar: Reference | None = dataclasses.field(default=None, kw_only=True)
-    """A `fuzzfarm.Grammar`: what inputs look like. It has the next three in one."""
+    """A reference to a `Grammar`, which supplies the defaults for `mutate`, `strategy` and
+    `tokens`.
+    """
     mutate: Reference | None = None
-    """`mutate(data, max_size, random.Random) -> bytes`, mixed with libFuzzer's own."""
+    """A reference to a custom mutator, `mutate(data, max_size, rng) -> bytes`.
+
+    It is used together with libFuzzer's own mutations.
+    """
     strategy: Reference | None = None
-    """`strategy()` gives a Hypothesis strategy of the same inputs, as bytes."""
+    """A reference to a function that returns a Hypothesis strategy for the same inputs, as
+    bytes."""
     tokens: Reference | None = None
-    """`tokens(data) -> list[bytes]`: pieces that a minimizer removes whole; they join to data."""
+    """A reference to a function `tokens(data) -> list[bytes]`.
+
+    It splits an input into pieces that concatenate to `data`, and the minimizer removes whole
+    pieces.
+    """
     dictionary: str | None = "dictionary.txt"
-    """libFuzzer dictionary, below the target's corpus folder; need not exist."""
+    """The libFuzzer dictionary, relative to the target's corpus folder. The file need not exist."""
     max_size_bytes: int = dataclasses.field(default=4096, kw_only=True)
     rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
-    """Whether libFuzzer changes bytes in an eighth of a grammar's inputs instead of half: for a
-    slow check whose bugs lie behind the parser."""
+    """Whether libFuzzer's byte-level mutations apply to one in eight inputs instead of half of
+    them.
+
+    Set this for a slow check with a grammar whose bugs need inputs that parse.
+    """
 
     def inputs(self, subject: Subject) -> Inputs:
         """Return the subject's own description of the inputs, or else that of the check."""
@@ -201,28 +241,34 @@ class Fuzz(Check):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suite(Check):
-    """A check that runs each of its scenarios once, at a size: for what needs real load and time.
+    """A check that runs each of its named scenarios once, for tests that need real load and time.
 
-    It runs only when its name is written out. Its inputs are a scenario and the scale, such as
-    `storm 0.1`.
+    A run includes it only when its name is written out. Each input is a scenario name and a scale
+    factor, such as `storm 0.1`.
     """
 
     engine = "scenarios"
     needs_full_name = True
 
     check: Reference
-    """`check(data: bytes, subject) -> str` raises when the promise is broken, and returns figures
-    for a person in a line."""
+    """A reference to a function `check(data: bytes, subject) -> str`.
+
+    It raises an exception if the scenario fails, and otherwise returns one line of measurements to
+    show to the user.
+    """
     scenarios: tuple[str, ...] | Reference
-    """Their names, or `scenarios(subject) -> tuple[str, ...]`, which finds them."""
+    """The scenario names, or a reference to a function `scenarios(subject)` that returns them."""
     summary: str
     thresholds: Mapping[str, str] = dataclasses.field(
         default_factory=lambda: MappingProxyType({}), kw_only=True
     )
-    """Scenario → what it has to reach, in words: told beside what it reached."""
+    """A description of each scenario's threshold, by name. It is shown next to the measurements."""
     retries: int = dataclasses.field(default=1, kw_only=True)
-    """How often a scenario that failed is tried again: it counts only if it fails again, as a busy
-    machine may break it once. 0: the first failure counts."""
+    """How often a failed scenario is retried.
+
+    A failure counts only if it happens again, because a busy machine can cause a single one. With
+    0, the first failure counts.
+    """
     timeout_s: float = dataclasses.field(default=600.0, kw_only=True)
     memory_mib: int = dataclasses.field(default=4096, kw_only=True)
 
@@ -238,20 +284,26 @@ class Suite(Check):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wire(Check):
-    """A check of dialogs with a server, which boofuzz makes of a graph of requests.
+    """A check that sends message sequences to a server. boofuzz generates them from a graph.
 
-    Its inputs are messages as JSON lines: `fuzzfarm.targets.toolkit.wire.dialogs`.
+    Each input is a sequence of messages, stored as JSON lines. The format is described in
+    `fuzzfarm.targets.toolkit.wire.dialogs`.
     """
 
     engine = "wire"
     engine_requires = (BOOFUZZ, EXTRA)
 
     graph: Reference
-    """`graph(session)` connects requests of boofuzz to a session, as its users do anyway. Only the
-    process that has boofuzz imports the module."""
+    """A reference to a function `graph(session)` that connects requests to a boofuzz session, as in
+    any boofuzz script.
+
+    Its module is imported only in the process that runs boofuzz.
+    """
     check: Reference
-    """`check(data: bytes, subject)` plays one dialog, and raises when the server is dead, hangs, or
-    does not answer as it should."""
+    """A reference to a function `check(data: bytes, subject)` that sends one message sequence.
+
+    It raises an exception if the server crashes, hangs or replies incorrectly.
+    """
     summary: str
     max_size_bytes: int = dataclasses.field(default=1 << 17, kw_only=True)
     timeout_s: float = dataclasses.field(default=20.0, kw_only=True)
@@ -259,7 +311,8 @@ class Wire(Check):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _HypothesisCheck(Check):
-    """A kind whose inputs are Hypothesis test cases, stored as choices."""
+    """The base class of checks whose inputs are Hypothesis test cases, stored as choice
+    sequences."""
 
     engine = "choices"
     _pieces: ClassVar[Reference] = "fuzzfarm.targets.toolkit.hypothesis_tests:pieces"
@@ -272,37 +325,42 @@ class _HypothesisCheck(Check):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Property(_HypothesisCheck):
-    """A check of values: `check(value, subject)` holds for all that a Hypothesis strategy makes.
+    """A check whose inputs are values from a Hypothesis strategy.
 
-    Its inputs are choices, as Hypothesis stores them in its database.
+    `check` is a reference to a function `check(value, subject)`, which raises an exception if the
+    property does not hold. Inputs are stored as choice sequences, in the format of Hypothesis's
+    example database.
     """
 
     strategy: Reference
-    """`strategy()` gives the Hypothesis strategy of the values."""
+    """A reference to a function without parameters that returns the Hypothesis strategy."""
     check: Reference
     summary: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Machine(_HypothesisCheck):
-    """A check of sequences of steps: a Hypothesis `RuleBasedStateMachine` over a subject.
+    """A check that runs a Hypothesis `RuleBasedStateMachine` against a subject.
 
-    Its inputs are choices, as those of a `Property`.
+    Inputs are stored as choice sequences, like those of a `Property`.
     """
 
     machine: Reference
-    """`machine(subject)` gives a `RuleBasedStateMachine` class: a model beside the subject."""
+    """A reference to a function `machine(subject)` that returns a `RuleBasedStateMachine` class.
+
+    The machine typically compares the subject with a model.
+    """
     summary: str
     steps: int = 50
-    """Number of rules that run in one test case, at most."""
+    """The maximum number of rules that run in one test case."""
     timeout_s: float = dataclasses.field(default=10.0, kw_only=True)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tests(_HypothesisCheck):
-    """Every Hypothesis test of a suite that pytest collects; the subject is a `TestSuite`.
+    """A check that fuzzes every Hypothesis test that pytest collects from a `TestSuite` subject.
 
-    Its inputs are choices, behind the name of the test that draws them.
+    Each input is the name of a test, followed by a choice sequence for that test.
     """
 
     engine = "pytest"
@@ -314,7 +372,7 @@ class Tests(_HypothesisCheck):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Spelled:
-    """A subject as it is written: `reference`, `reference+FAULT`, or `tcp://ARGUMENT`."""
+    """A parsed subject name, such as `reference`, `reference+FAULT` or `tcp://ARGUMENT`."""
 
     name: str
     fault: str = ""
@@ -322,7 +380,7 @@ class Spelled:
 
 
 def spelled(text: str) -> Spelled:
-    """The parts of a subject's spelling, whatever they mean."""
+    """Split a subject name into its parts, without checking that they exist."""
     name, scheme, argument = text.partition("://")
     if scheme:
         return Spelled(name, argument=argument)
@@ -331,29 +389,40 @@ def spelled(text: str) -> Spelled:
 
 
 def for_check(subject: Subject, name: str, check: Check) -> Subject:
-    """The subject of this name, with what it requires for a check among its requirements."""
+    """Return the subject `name` with the check's extra requirements for it added to its own."""
     more = check.requires.get(name)
     return dataclasses.replace(subject, requires=(*subject.requires, *more)) if more else subject
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Target:
-    """One system that we test: what must hold (`checks`), of what (`subjects`, default first)."""
+    """A set of subjects (implementations under test) and the checks that run against them.
+
+    Both are mappings by name. The first subject is the default.
+    """
 
     subjects: Mapping[str, Subject]
     checks: Mapping[str, Check]
     faults: Mapping[str, Fault] = dataclasses.field(default_factory=lambda: MappingProxyType({}))
-    """Planted bugs of the first subject, the reference: a check that misses one is blind."""
+    """The bugs that can be injected into the first subject, the reference, to test the checks."""
     on_purpose: bool = False
-    """Whether it fails by design (the canary): it runs only when named in full, never through a
-    glob."""
+    """Whether the target fails by design, like the canary.
+
+    It then runs only when its name is written out, and never matches a glob.
+    """
     permissions: Permissions | None = None
-    """What the sandbox has to allow for its checks. A user's target that leaves this out may use
-    the network and the system's temporary and cache folders."""
+    """The access that the sandbox must allow for the target's checks.
+
+    If a user's target omits this, it may use the network and the system's temporary and cache
+    folders.
+    """
 
     def subject(self, spelling: str) -> Subject:
-        """The subject that is spelled like this. Of one that is made of an object of yours, the
-        package that has the object is instrumented."""
+        """Return the subject for a name such as `reference`, `reference+FAULT` or `tcp://ARGUMENT`.
+
+        If the argument is a user's `MODULE:APP` and the subject lists no modules to instrument, the
+        top-level package of that module is instrumented.
+        """
         made = spelled(spelling)
         found = self.subjects[made.name]
         if found.argument != OBJECT or not made.argument or found.instrument:

@@ -19,7 +19,10 @@ _DIGITS: Final = "0123456789abcdefghijklmnopqrstuvwxyz"
 _PIDS: Final = 1 << 22
 """Upper limit of process IDs on Linux."""
 _FIRST: Final = 10 * 36 ** (TAG_LENGTH - 1)
-"""Smallest tag. It starts with a letter, because stored data may have a plain process ID as tag."""
+"""The smallest tag.
+
+It starts with a letter, because stored data may have a plain process ID as its tag.
+"""
 _HOSTS: Final = (36**TAG_LENGTH - _FIRST) // _PIDS
 _TAG: Final = re.compile(rf"[a-z][0-9a-z]{{{TAG_LENGTH - 1}}}")
 
@@ -33,7 +36,7 @@ def worker_tag() -> str:
 
 
 def is_abandoned(tag: str) -> bool:
-    """Return whether the process with this tag has ended. One on another host counts as alive."""
+    """Return whether the process with this tag has ended. Other hosts' processes count as alive."""
     if tag.isascii() and tag.isdecimal() and len(tag) <= TAG_LENGTH:
         return not _is_alive(int(tag))
     if not _TAG.fullmatch(tag):

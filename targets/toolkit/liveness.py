@@ -1,4 +1,4 @@
-"""Detects that a server which the farm did not start is gone, and words the error for it."""
+"""Detects and reports the loss of a server that the farm did not start."""
 
 from __future__ import annotations
 
@@ -10,15 +10,16 @@ from fuzzfarm.targets.support.errors import ServerGoneError
 
 T = TypeVar("T")
 RETRIES = 12
-"""Further attempts to reach a server, which a service manager may be restarting."""
+"""The number of retries to reach a server, which a service manager may be restarting."""
 PAUSE_S: Final = 0.25
 SHOWN_BYTES: Final = 1000
 
 
 def patiently(attempt: Callable[[], T], *errors: type[Exception]) -> T:
-    """Return the result of `attempt`, and repeat it for three seconds while it raises `errors`.
+    """Return the result of `attempt`, retrying for about three seconds while it raises `errors`.
 
-    Attempts are counted instead of time, which goes on while a worker is paused.
+    The limit is a number of attempts rather than a deadline, because the clock keeps running while
+    a worker is paused.
     """
     for _ in range(RETRIES):
         try:
@@ -29,7 +30,7 @@ def patiently(attempt: Callable[[], T], *errors: type[Exception]) -> T:
 
 
 def gone(server: str, cause: object, last_input: bytes | None = None) -> ServerGoneError:
-    """Return the error for a lost server, such as `the proxy at 127.0.0.1:6033`."""
+    """Return the error for a lost server. `server` is a phrase like `the proxy at HOST:PORT`."""
     message = (
         f"{server} does not answer any more; start it again, and look for the cause in its log "
         f"({str(cause) or 'it closes the connection'})"
@@ -40,6 +41,6 @@ def gone(server: str, cause: object, last_input: bytes | None = None) -> ServerG
 
 
 def shown(data: bytes) -> str:
-    """Return an input as a Python literal on one line, cut if it is long."""
+    """Return an input as a one-line Python literal, truncated if it is long."""
     more = len(data) - SHOWN_BYTES
     return repr(data[:SHOWN_BYTES]) + (f" and {more:,} more bytes" if more > 0 else "")

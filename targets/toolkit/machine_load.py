@@ -1,8 +1,8 @@
-"""Judges a missed time limit against the load that other processes put on this machine.
+"""Decides whether the load from other processes on this machine explains a missed time limit.
 
-A probe computes for a moment on the cores that this process may use, and compares the CPU time
-that it received with the wall time. The subject's own work must not count as load, so probes run
-while it has nothing to do, and CPU time of the processes that this one started counts as received.
+A probe runs a short busy loop on the cores that this process may use, and compares the CPU time
+that it received with the wall-clock time. The subject's own work must not count as load. So probes
+run while the subject is idle, and the CPU time of this process's descendants counts as received.
 """
 
 from __future__ import annotations
@@ -20,29 +20,32 @@ from fuzzfarm.targets.support.errors import MissingError
 
 NOT_MEASURED: Final = "machine too busy to measure"
 REASON: Final = "the machine was too busy to measure times: run the suite on an idle machine"
-"""Reason for `remarks.untested`."""
+"""The reason that is passed to `remarks.untested`."""
 QUIET: Final = 1.2
-"""Slowdown below which a machine counts as idle, and limits apply as they are written."""
+"""The slowdown below which a machine counts as idle, so that limits apply unchanged."""
 MARGIN: Final = 1.5
-"""Factor on the slowdown. A probe sees only a moment, and a shared core also shares its caches."""
+"""The safety factor on the slowdown. A probe is brief, and a shared core also shares its caches."""
 HANDOVERS: Final = 4
-"""Times that one request may wait for a core: client and server each wake up about twice."""
+"""The number of times that one request may wait for a core.
+
+Client and server each wake up about twice.
+"""
 SHORT_S: Final = 0.03
 LONG_S: Final = 0.2
-"""Wall seconds of a probe on one core: as a routine, and after a limit was missed."""
+"""The wall-clock seconds of a probe on one core: short routinely, long after a missed limit."""
 INTERVAL_S: Final = 1.0
-"""Least time between two routine probes."""
+"""The minimum time between two routine probes."""
 MOST_CORES: Final = 4
 MOST_EXTRA_S: Final = 120.0
-"""Longest extension of a time limit, which keeps a scenario within the timeout of its suite."""
+"""The longest extension of a time limit. It keeps a scenario within the timeout of its suite."""
 _PROCESSOR: Final = 36
-"""Index of a thread's last core among the fields of `/proc/PID/stat` that follow its name."""
+"""The index of a thread's last core among the fields of `/proc/PID/stat` that follow its name."""
 
 
 class MachineBusyError(MissingError):
-    """A limit was missed by no more than the machine's load explains: no pass and no crash.
+    """A missed time limit that the machine's load explains. It is neither a pass nor a crash.
 
-    A run reports the scenario as not measured and goes on. A replay exits with code 3.
+    A run reports the scenario as not measured and continues. A replay exits with code 3.
     """
 
 
@@ -51,18 +54,19 @@ class Load:
     """The effect of other processes on a probe."""
 
     slowdown: float = 1.0
-    """Wall seconds for each CPU second."""
+    """The wall-clock seconds that passed for each CPU second that the probe received."""
     stall_s: float = 0.0
-    """Longest time for which the probe did not run."""
+    """The longest time for which the probe did not run."""
 
     def allowance_s(self, limit_s: float) -> float:
-        """Return how long work may take under this load if it takes `limit_s` without any."""
+        """Return how long work may take under this load if it takes `limit_s` on an idle
+        machine."""
         if self.slowdown < QUIET:
             return limit_s
         return limit_s * self.slowdown * MARGIN + HANDOVERS * self.stall_s
 
     def error(self, figures: str) -> MachineBusyError:
-        """Return the error for a measurement with these figures that this load spoiled."""
+        """Return the error for a measurement that this load spoiled. `figures` describes it."""
         return MachineBusyError(
             f"{NOT_MEASURED}: {figures}; at the same time a probe received {1 / self.slowdown:.0%} "
             f"of a core and waited up to {1000 * self.stall_s:.0f} ms; run it on an idle machine"
@@ -70,7 +74,7 @@ class Load:
 
 
 def probe(seconds: float) -> Load:
-    """Compute for so long on each of a few cores, and return the average load on them."""
+    """Run a busy loop for `seconds` on each of a few cores, and return their average load."""
     allowed = sorted(os.sched_getaffinity(0))
     loads = []
     for core in random.SystemRandom().sample(allowed, min(len(allowed), MOST_CORES)):
@@ -81,7 +85,7 @@ def probe(seconds: float) -> Load:
 
 def _spin(seconds: float, core: int) -> Load:
     before = dict(_descendants(os.getpid(), core))
-    # The CPU time is that of the whole process: a wait for one of our own threads is no load.
+    # Use the CPU time of the whole process, so that our own threads do not count as load.
     began_s, used_s = time.monotonic(), time.process_time()
     wall_s = lost_s = stall_s = 0.0
     while wall_s < seconds:
@@ -94,7 +98,7 @@ def _spin(seconds: float, core: int) -> Load:
 
 
 def _descendants(pid: int, core: int) -> Iterator[tuple[str, float]]:
-    """Yield the ID and CPU seconds of each thread on this core of the processes below `pid`."""
+    """Yield the ID and CPU seconds of each descendant's thread that last ran on this core."""
     for task in pathlib.Path(f"/proc/{pid}/task").glob("*"):
         with contextlib.suppress(OSError):  # the thread has ended, or the kernel lacks the file
             for child in (task / "children").read_bytes().split():
@@ -106,7 +110,7 @@ def _descendants(pid: int, core: int) -> Iterator[tuple[str, float]]:
 
 @contextlib.contextmanager
 def _pinned(core: int) -> Iterator[None]:
-    """Run this thread on one core. Otherwise the probe would move to the only idle one."""
+    """Pin this thread to one core. Otherwise the kernel would move the probe to an idle core."""
     allowed = os.sched_getaffinity(0)
     with contextlib.suppress(OSError):  # a container may forbid it
         os.sched_setaffinity(0, {core})
@@ -123,14 +127,14 @@ def _average(loads: Sequence[Load]) -> Load:
 
 
 class Baseline:
-    """The load of the machine during one measurement. Use it from one thread."""
+    """Tracks the machine's load during one measurement, to adjust time limits. Not thread-safe."""
 
     def __init__(self) -> None:
         self._loads: list[Load] = []
         self._next_s = 0.0
 
     def sample(self) -> None:
-        """Probe the machine unless that was just done. Call it while the subject is idle."""
+        """Probe the load, unless the last probe was recent. Call this while the subject is idle."""
         if time.monotonic() >= self._next_s:
             self._loads.append(probe(SHORT_S))
             self._next_s = time.monotonic() + INTERVAL_S
@@ -151,9 +155,10 @@ class Baseline:
     def excuse(
         self, measured_s: float, limit_s: float, figures: str, fastest_s: float = 0.0
     ) -> None:
-        """Raise MachineBusyError if the load explains a missed limit. Return if it does not.
+        """Raise MachineBusyError if the load explains a missed limit, and otherwise do nothing.
 
-        `fastest_s` is the best of many repetitions, which got a core without waiting for it.
+        `figures` describes the measurement in the error message. `fastest_s` is the best time of
+        many repetitions, which is assumed not to include a wait for a core.
         """
         load = self.load()
         is_explained = measured_s <= load.allowance_s(limit_s)
@@ -170,14 +175,18 @@ class Baseline:
 
 
 class Deadline:
-    """A limit on a wait, which is extended by as much as the load of the machine explains.
+    """A time limit for a wait, extended by as much as the machine's load explains.
 
-    An event that comes within the extension was not measured. One that does not is a failure.
+    If the awaited event happens only during the extension, the result counts as not measured. If it
+    does not happen by then either, the wait has failed.
     """
 
     def __init__(self, limit_s: float, what: str, idle_s: float = 0.0) -> None:
-        """`what` names the failure, such as `nobody takes over`. `idle_s` is the part of the limit
-        in which the subject only waits for a timer, which load does not stretch."""
+        """Create a deadline of `limit_s` seconds.
+
+        `what` describes the failure, such as `no node takes over`. `idle_s` is the part of the
+        limit in which the subject only waits for a timer, which load does not stretch.
+        """
         self._limit_s = limit_s
         self._idle_s = idle_s
         self._what = what
@@ -186,7 +195,7 @@ class Deadline:
         self._waited_s = 0.0
 
     def is_over(self, waited_s: float) -> bool:
-        """Return whether a wait of this length has failed. Call it after each look in vain.
+        """Return whether a wait of `waited_s` has failed. Call this after each unsuccessful poll.
 
         Raise MachineBusyError if the load is so high that the extension would be too long.
         """

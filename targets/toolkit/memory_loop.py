@@ -1,4 +1,4 @@
-"""An event loop whose connections go to peers in memory: asyncio clients without a network."""
+"""An event loop that connects asyncio clients to in-memory peers instead of a network."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class MemoryTransport(Pipe):
-    """A client's transport, whose peer speaks when every task waits."""
+    """A client transport that receives data from its peer whenever all tasks are waiting."""
 
     def __init__(self, loop: MemoryLoop, protocol: Any, peer: Peer) -> None:
         super().__init__(peer, protocol)
@@ -19,17 +19,20 @@ class MemoryTransport(Pipe):
         self._socket = MemorySocket(peer)
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """A socket that takes options, as clients set some."""
+        """Return transport details, including a fake socket on which clients can set options."""
         return self._socket if name == "socket" else super().get_extra_info(name, default)
 
     def idle(self) -> bool:
-        """Hand over what comes next, or the end, as everything waits. False: nothing changes."""
+        """Deliver the peer's next bytes, end of stream or timeout.
+
+        Return False if already closed.
+        """
         if self.closed:
             return False
         try:
             data = self.wire.take(1 << 16)
         except TimeoutError:
-            # The user waited only so long, as with `asyncio.wait_for`.
+            # Simulate a caller that times out, as `asyncio.wait_for` does.
             for task in asyncio.all_tasks(self._loop):
                 task.cancel()
             return True
@@ -54,15 +57,15 @@ class MemoryTransport(Pipe):
             data = data[size:]
 
     def close(self) -> None:
-        """The protocol hears of it, soon."""
+        """Close the transport, and schedule the protocol's `connection_lost` callback."""
         if not self.closed:
             self.closed = True
-            if not self._loop.is_closed():  # a client may go after its loop, as the process ends
+            if not self._loop.is_closed():  # at exit, a client may be finalized after its loop
                 self._loop.call_soon(self._protocol.connection_lost, None)
 
 
 class _Idle(selectors.SelectSelector):
-    """Says when all coroutines wait, instead of waiting for the kernel."""
+    """A selector that notifies the loop when all tasks are waiting, instead of blocking."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -75,10 +78,11 @@ class _Idle(selectors.SelectSelector):
 
 
 class MemoryLoop(Loop):
-    """An event loop whose connections go to peers in memory; it never waits.
+    """An event loop that connects to in-memory peers and never blocks.
 
-    Set `peer` before a client connects. When every task waits, the current connection is asked for
-    its next bytes; when it is closed, `Violation`: the client would wait for ever.
+    Set `peer` before a client connects. Whenever all tasks are waiting, the loop delivers the next
+    bytes of the current connection. If that connection is closed, the loop raises Violation,
+    because the client would wait forever.
     """
 
     def __init__(self) -> None:
@@ -89,7 +93,7 @@ class MemoryLoop(Loop):
         self.current: MemoryTransport | None = None
 
     async def create_connection(self, protocol_factory: Any, *_a: Any, **_options: Any) -> Any:
-        """A connection to `peer`, whatever the address."""
+        """Connect to `peer`, ignoring the address."""
         protocol = protocol_factory()
         if self.peer is None:
             raise ConnectionRefusedError(111, "nothing listens")
@@ -99,6 +103,6 @@ class MemoryLoop(Loop):
         return transport, protocol
 
     def idle(self) -> None:
-        """Let the current connection speak; time does not pass otherwise."""
+        """Deliver the next event of the current connection. Raise Violation if there is none."""
         if self.current is None or not self.current.idle():
             raise Violation("memory: waits for ever, as nothing more comes")

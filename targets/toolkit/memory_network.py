@@ -1,7 +1,7 @@
-"""A network in memory: sockets, transports and event loops whose other end is a peer in one thread.
+"""In-memory sockets, transports and event loops whose other end is a peer in the same thread.
 
-The peer is asked for its next bytes only when the code under test waits for them, so that a
-conversation takes no system call, no thread and no time-out, and goes the same way every time.
+The peer is asked for its next bytes only when the code under test waits for them. An exchange
+therefore needs no system call, thread or timeout, and is deterministic.
 """
 
 from __future__ import annotations
@@ -20,41 +20,45 @@ from typing import Any, Final, Protocol
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PATIENCE: Final = 200
-"""Reads from a closed connection that may be tried before the reader counts as stuck."""
+"""The number of reads and writes on a closed connection after which the caller counts as stuck."""
 MAX_TURNS: Final = 400
-"""Turns of the loop that one answer may take; a file that a server sends takes about ten."""
+"""The number of loop iterations that one reply may take. Serving a file takes about ten."""
 IDLE_TURNS: Final = 6
-"""Turns without anything ready after which nothing more will happen."""
+"""The number of consecutive idle loop iterations after which nothing more is expected."""
 
 
 class Peer(Protocol):
     """The other side of one connection."""
 
     def received(self, data: bytes) -> None:
-        """The code under test sent `data`."""
+        """Handle `data` that the code under test has sent."""
 
     def wanted(self) -> bytes:
-        """The code under test waits: what it gets next; nothing: the connection is closed.
+        """Return the next bytes for the code under test, or `b""` to close the connection.
 
-        TimeoutError: nothing comes for so long that a client or its user loses patience.
+        Raise TimeoutError to simulate a peer that stays silent until the client times out.
         """
 
 
 class Script:
-    """A peer that says `chunks` one by one, whatever it hears, and keeps that in `heard`."""
+    """A peer that sends `chunks` one by one, and records everything it receives in `heard`."""
 
     def __init__(self, chunks: Iterable[bytes] = (), *, ends: bool = True) -> None:
         self.chunks = collections.deque(chunk for chunk in chunks if chunk)
         self.heard = bytearray()
         self.ends = ends
-        """Whether it closes the connection behind the last chunk, or keeps the reader waiting."""
+        """Whether the peer closes the connection after the last chunk, or keeps the reader
+        waiting."""
 
     def received(self, data: bytes) -> None:
-        """Keep `data`."""
+        """Append `data` to `heard`."""
         self.heard += data
 
     def wanted(self) -> bytes:
-        """Chunk that is next; TimeoutError behind the last one, if the connection stays open."""
+        """Return the next chunk.
+
+        After the last chunk, return `b""` if the peer closes, and otherwise raise TimeoutError.
+        """
         if self.chunks:
             return self.chunks.popleft()
         if self.ends:
@@ -63,7 +67,8 @@ class Script:
 
 
 class Wire:
-    """One connection: bytes that the peer sent and the code under test has not read yet."""
+    """One connection, with the bytes that the peer sent and the code under test has not yet
+    read."""
 
     __slots__ = ("buffer", "closed", "peer", "tries")
 
@@ -74,14 +79,14 @@ class Wire:
         self.tries = 0
 
     def send(self, data: bytes) -> None:
-        """BrokenPipeError once the connection is closed."""
+        """Pass `data` to the peer. Raise BrokenPipeError if the connection is closed."""
         if self.closed:
             self._try()
             raise BrokenPipeError(32, "Broken pipe")
         self.peer.received(bytes(data))
 
     def take(self, size: int) -> bytes:
-        """At most `size` bytes; none: the connection is closed."""
+        """Return up to `size` bytes from the peer, or `b""` if the connection is closed."""
         if not self.buffer and not self.closed:
             more = self.peer.wanted()
             if 0 < len(more) <= size:
@@ -110,49 +115,49 @@ class MemorySocket:
         self.wire = Wire(peer)
 
     def sendall(self, data: Any) -> None:
-        """Give all bytes to the peer."""
+        """Send all of `data` to the peer."""
         self.wire.send(data)
 
     def send(self, data: Any) -> int:
-        """Give all bytes to the peer; how many they are."""
+        """Send all of `data` to the peer, and return its length."""
         self.wire.send(data)
         return len(data)
 
     def recv(self, size: int) -> bytes:
-        """Up to `size` bytes; empty at the end."""
+        """Return up to `size` bytes, or `b""` at the end of the stream."""
         return self.wire.take(size)
 
     def recv_into(self, buffer: Any, size: int = 0) -> int:
-        """Up to `size` bytes (or as many as fit) into a buffer; how many they are."""
+        """Read up to `size` bytes (by default, as many as fit) into `buffer`. Return the count."""
         view = memoryview(buffer)
         taken = self.wire.take(size or len(view))
         view[: len(taken)] = taken
         return len(taken)
 
     def makefile(self, *_arguments: object, **_options: object) -> io.BufferedReader:
-        """A file that reads from the peer."""
+        """Return a buffered binary file that reads from the peer."""
         return io.BufferedReader(_Raw(self))
 
     def settimeout(self, _seconds: float | None) -> None:
-        """Ignored: nothing here takes time."""
+        """Ignore the timeout, because no operation on this socket takes time."""
 
     def setsockopt(self, *_arguments: object) -> None:
-        """Ignored."""
+        """Ignore the socket option."""
 
     def gettimeout(self) -> None:
-        """Time-outs do not exist here."""
+        """Return None, because this socket has no timeout."""
 
     def fileno(self) -> int:
-        """Descriptor, always -1: the kernel knows no such socket."""
+        """Return -1, because this socket has no file descriptor."""
         return -1
 
     def shutdown(self, _how: int) -> None:
-        """End the connection: nothing more is sent or received."""
+        """Close the connection in both directions, and discard unread bytes."""
         self.wire.closed = True
         self.wire.buffer.clear()
 
     def close(self) -> None:
-        """End the connection: nothing more is sent or received."""
+        """Close the connection in both directions, and discard unread bytes."""
         self.shutdown(0)
 
 
@@ -169,8 +174,10 @@ class _Raw(io.RawIOBase):
 
 
 class Writer:
-    """A stream writer: the methods of `asyncio.StreamWriter` that connections use. Answers that the
-    peer gives at once go to `reader`; None: nothing is read from it."""
+    """An in-memory stand-in for `asyncio.StreamWriter`, with the methods that clients use.
+
+    If `reader` is given, the peer's immediate reply to each write is fed to it.
+    """
 
     def __init__(self, peer: Peer, reader: asyncio.StreamReader | None = None) -> None:
         self._peer = peer
@@ -179,39 +186,39 @@ class Writer:
         self.transport = self
 
     def write(self, data: bytes) -> None:
-        """Give all bytes to the peer."""
+        """Send `data` to the peer, and feed any reply to the reader."""
         self._peer.received(bytes(data))
         if self._reader is not None:
             with contextlib.suppress(TimeoutError):
                 self._reader.feed_data(self._peer.wanted())
 
     def writelines(self, parts: Iterable[bytes]) -> None:
-        """Give all parts to the peer, as one."""
+        """Send the concatenated parts to the peer in one write."""
         self.write(b"".join(map(bytes, parts)))
 
     async def drain(self) -> None:
-        """Do nothing: all is written at once."""
+        """Do nothing, because writes are not buffered."""
 
     def get_extra_info(self, _name: str, default: object = None) -> object:
-        """There is no socket."""
+        """Return `default`, because there is no socket."""
         return default
 
     def close(self) -> None:
-        """Nothing was opened."""
+        """Mark the writer as closed."""
         self._closed = True
 
     abort = close
 
     def is_closing(self) -> bool:
-        """Whether it was closed."""
+        """Return whether the writer was closed."""
         return self._closed
 
     async def wait_closed(self) -> None:
-        """Nothing was opened."""
+        """Return at once, because there is nothing to release."""
 
 
 class Pipe(asyncio.Transport):
-    """A transport without a socket: what a protocol writes, its peer hears at once."""
+    """A transport without a socket. The peer immediately receives whatever the protocol writes."""
 
     def __init__(self, peer: Peer, protocol: Any = None) -> None:
         super().__init__({"peername": ("127.0.0.1", 50000), "sockname": ("127.0.0.1", 80)})
@@ -220,93 +227,93 @@ class Pipe(asyncio.Transport):
         self._protocol = protocol
 
     def write(self, data: Any) -> None:
-        """Give all bytes to the peer; after the end they are lost, as on a socket."""
+        """Send `data` to the peer. After the connection is closed, discard it, as a socket does."""
         if not self.closed and not self.wire.closed:
             self.wire.send(data)
 
     def writelines(self, list_of_data: Iterable[Any]) -> None:
-        """Give each of them to the peer."""
+        """Write each item to the peer separately."""
         for data in list_of_data:
             self.write(data)
 
     def close(self) -> None:
-        """End the stream."""
+        """Close the transport."""
         self.closed = True
 
     def abort(self) -> None:
-        """End the stream."""
+        """Close the transport."""
         self.close()
 
     def write_eof(self) -> None:
-        """End the stream."""
+        """Close the transport."""
         self.close()
 
     def can_write_eof(self) -> bool:
-        """Whether one side can end alone, as TCP can: yes."""
+        """Return True, as a TCP transport does."""
         return True
 
     def is_closing(self) -> bool:
-        """Whether it was closed, by either side."""
+        """Return whether the transport was closed, by either side."""
         return self.closed
 
     def set_protocol(self, protocol: Any) -> None:
-        """Let this protocol get what comes from now on."""
+        """Deliver all further data to `protocol`."""
         self._protocol = protocol
 
     def get_protocol(self) -> Any:
-        """The protocol that gets what comes."""
+        """Return the protocol that receives the data."""
         return self._protocol
 
     def pause_reading(self) -> None:
-        """Ignored: the peer speaks only when all wait."""
+        """Do nothing, because the peer sends only when all tasks are waiting."""
 
     def resume_reading(self) -> None:
-        """Ignored: the peer speaks only when all wait."""
+        """Do nothing, because reading is never paused."""
 
     def is_reading(self) -> bool:
-        """Always."""
+        """Return True, because reading is never paused."""
         return True
 
     def get_write_buffer_size(self) -> int:
-        """Bytes left to write: none."""
+        """Return 0, because writes are not buffered."""
         return 0
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Ignored: nothing is ever left to write."""
+        """Ignore the limits, because writes are not buffered."""
 
 
 class Loop(asyncio.SelectorEventLoop):
-    """The usual event loop, but blocking calls run in place instead of in a thread, and exceptions
-    that nobody awaits are kept."""
+    """An event loop that runs executor calls inline and records exceptions that nobody awaits."""
 
     def __init__(self, selector: selectors.BaseSelector | None = None) -> None:
         super().__init__(selector)
         self.trouble: BaseException | None = None
         self.set_exception_handler(self._note)
-        # Whatever has it, a server or a client, has it for as long as the process lives.
+        # Servers and clients keep their loop until the process exits, so close it then.
         atexit.register(_close, weakref.ref(self))
 
     def __del__(self) -> None:
-        """Nobody has to close it: nothing outside of the process depends on it."""
+        """Close the loop, so that its owner need not. Nothing outside the process depends on it."""
         if not self.is_closed():
             self.close()
 
     def run_in_executor(  # type: ignore[override]
         self, _executor: Any, func: Callable[..., Any], *args: Any
     ) -> Any:
-        """Run `func` now; the future is done when this returns."""
+        """Call `func` immediately, and return a completed future with its result or exception."""
         future = self.create_future()
         try:
             future.set_result(func(*args))
         except StopIteration as error:
             future.set_exception(RuntimeError(repr(error)))
-        except Exception as error:  # what a thread raises belongs to whoever awaits it
+        # As with a thread, the code that awaits the future gets the exception.
+        except Exception as error:
             future.set_exception(error)
         return future
 
     def turn_until(self, done: Callable[[], bool]) -> bool:
-        """Let the loop run until `done()`; False when it has nothing to do, or too long."""
-        # The loop names its queue nowhere in public.
+        """Run the loop until `done()` is true. Return False if it goes idle or takes too long."""
+        # asyncio has no public name for the ready queue.
         ready: Any = self._ready  # type: ignore[attr-defined]
         idle = 0
         for _ in range(MAX_TURNS):
@@ -320,7 +327,10 @@ class Loop(asyncio.SelectorEventLoop):
         return done()
 
     def complete(self, work: Coroutine[Any, Any, Any]) -> bool:
-        """Run a coroutine to its end; its exception escapes. False: it waits for ever."""
+        """Run a coroutine to completion, and propagate its exception.
+
+        Return True if it completed. If it would wait forever, cancel it and return False.
+        """
         task = self.create_task(work)
         if self.turn_until(task.done):
             task.result()
@@ -330,7 +340,7 @@ class Loop(asyncio.SelectorEventLoop):
         return False
 
     def take_trouble(self) -> BaseException | None:
-        """The last exception that nobody awaited, once."""
+        """Return and clear the last exception that nobody awaited. Return None if there is none."""
         trouble, self.trouble = self.trouble, None
         return trouble
 

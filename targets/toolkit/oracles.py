@@ -12,9 +12,9 @@ _ABSENT: Final = object()
 
 
 class Violation(AssertionError):
-    """A property does not hold.
+    """The exception that a check raises when a property of its subject does not hold.
 
-    `oracle` states in a few words which property it is, and `detail` describes this occurrence.
+    `oracle` states in a few words what went wrong, and `detail` describes this occurrence.
     `expected` and `actual` are shown on lines of their own.
 
     The crash ID is made from `key`, or from `oracle` if there is no key. That text must therefore
@@ -41,14 +41,17 @@ class Violation(AssertionError):
                 lines.append(f"  {label} {shown(value)}")
         super().__init__("\n".join(lines))
         self.oracle = oracle if key is None else key
-        """The key, which names the crash."""
+        """The key from which the crash ID is made."""
         self.summary = oracle
         self.detail = detail
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 
     def extended(self, suffix: str, *, key: str | None = None) -> Violation:
-        """Return a copy with a suffix on its summary, and `key` or that suffix on its key."""
+        """Return a copy with `suffix` appended to its summary, and `key` appended to its key.
+
+        `key` defaults to `suffix`.
+        """
         whole = self.oracle + (suffix if key is None else key)
         copy = Violation(self.summary + suffix, self.detail, key=whole)
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)

@@ -7,18 +7,24 @@ import dataclasses
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Permissions:
-    """What a check needs beyond its own folders and loopback. The defaults allow nothing more."""
+    """The access that a check needs in addition to its own folders and the loopback network.
+
+    The defaults grant no additional access.
+    """
 
     write: tuple[str, ...] = ()
-    """Existing files and folders that it may change. Paths are relative to the project and may use
-    `~` and `$VARIABLE`; one whose variable is not set is skipped."""
+    """Existing files and folders that the check may modify.
+
+    Paths are relative to the project and may use `~` and `$VARIABLE`. A path with an unset variable
+    is skipped.
+    """
     network: bool = False
-    """Whether it may connect beyond loopback."""
+    """Whether the check may connect to addresses other than loopback."""
     system_folders: bool = False
-    """Whether it may write to the system's temporary folders and the user's cache folder."""
+    """Whether the check may write to the system's temporary folders and the user's cache folder."""
 
     def __post_init__(self) -> None:
-        """Raise TypeError for a single path, each character of which would count as a path."""
+        """Raise TypeError if `write` is a string, whose characters would each count as a path."""
         given: object = self.write
         if isinstance(given, str):
             raise TypeError(f"write is {given!r}: give a tuple of paths, such as ({given!r},)")

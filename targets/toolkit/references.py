@@ -13,11 +13,11 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 
 
 def load(reference: str, needed_by: str = "") -> Any:
-    """The object that `"module:object.attribute"` names.
+    """Import and return the object that a `"module:object.attribute"` reference names.
 
-    A module outside of the reference that is not installed is a MissingError; a reference that
-    leads nowhere, or a module that raises when imported, is a FarmError. `needed_by` opens the
-    line, e.g. `"subject redis-py of resp"`.
+    Raise MissingError if the module imports a package that is not installed. Raise FarmError if the
+    reference is malformed, names nothing, or its module raises an exception on import. `needed_by`
+    begins the error message, for example `"subject redis-py of resp"`.
     """
     module_name, colon, path = reference.partition(":")
     if not (colon and is_dotted(module_name) and is_dotted(path)):
@@ -55,7 +55,7 @@ def import_module(module: str, what: str, reference: str = "") -> types.ModuleTy
             f"{what} needs {top}, which is not installed: pip install {top}"
         ) from error
     except (Exception, SystemExit) as error:
-        # Whatever a user's module does when imported is told in one line and must not end the farm.
+        # Report any failure of a user's module in one line. Even `sys.exit` must not end the farm.
         raise FarmError(_raised(what, module, error)) from error
 
 
@@ -66,7 +66,7 @@ def _raised(what: str, module: str, error: BaseException) -> str:
 
 
 def _place(error: BaseException) -> str:
-    """`file:line` where it was raised, the import system and this file left out."""
+    """Return the `file:line` that raised the error, skipping importlib and this file."""
     if isinstance(error, SyntaxError) and error.filename:
         return f"{error.filename}:{error.lineno}"
     place, entry = "", error.__traceback__
@@ -83,5 +83,5 @@ def _of(needed_by: str) -> str:
 
 
 def is_dotted(text: str) -> bool:
-    """Return whether a text is a dotted name of Python."""
+    """Return whether `text` is a valid dotted Python name."""
     return all(part.isidentifier() and not keyword.iskeyword(part) for part in text.split("."))

@@ -10,12 +10,15 @@ _untested: Final[collections.Counter[str]] = collections.Counter()
 
 
 def remark(what: str) -> None:
-    """Count one such execution: `histories undecided`."""
+    """Count a notable outcome for the run's summary.
+
+    `what` is a plural phrase that follows the count, such as `histories undecided`.
+    """
     _counts[what] += 1
 
 
 def told() -> str:
-    """All remarks of this process with their numbers, in a line; empty: none."""
+    """Return this process's remarks and their counts as one line, which is empty if it has none."""
     return ", ".join(f"{count} {what}" for what, count in sorted(_counts.items()))
 
 

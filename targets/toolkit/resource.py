@@ -1,11 +1,12 @@
-"""Counts what an execution costs, without a stopwatch: work, bytes allocated, and peak memory.
+"""Measures the cost of an execution without a clock: lines, allocated bytes and peak memory.
 
-Work is the number of source lines executed in the subject's modules. Volume is the bytes that they
-allocated, summed line by line, which sees a parser that copies the rest of its input for each
-element although little is in use at any time. Peak is the most in use at once. None of them
-depends on the speed or load of the machine, so a verdict is a function of the input.
+Lines are the source lines executed in the subject's modules. Volume is the sum of the bytes that
+those lines allocated. It exposes a parser that copies the rest of its input for each element, even
+though little memory is in use at any time. Peak is the most memory in use at once. None of these
+depends on the machine's speed or load, so the verdict depends only on the input.
 
-What C code does inside one line without allocating (a search that starts over) is not seen.
+Work that C code does within one line without allocating, such as a search that restarts, is not
+counted.
 """
 
 from __future__ import annotations
@@ -22,28 +23,37 @@ from types import CodeType, FrameType
 from typing import Any, Final
 
 every = 64
-"""Measure one of so many executions. A worker keeps it; replay and minimize set 1, so that the
-verdict does not depend on what ran before."""
+"""The sampling interval: one in this many executions is measured.
+
+Fuzzing workers keep the default. Replay and minimization set it to 1, so that a verdict does not
+depend on earlier inputs.
+"""
 NEVER: Final = 1 << 62
-"""Value of `every` with which no execution is measured, by lines, memory or time."""
+"""The value of `every` that turns off all measurements of lines, memory and time."""
 steady = False
-"""Nothing depends on a clock: what is measured by time is left out, and what is measured by
-counting does not look at how long that took. A gate sets it, so that a busy machine changes no
-verdict."""
+"""Whether the process is in deterministic mode, in which nothing depends on a clock.
+
+Time measurements are skipped, and the sampling of other measurements ignores how long they take.
+The gate sets this so that a busy machine cannot change a verdict.
+"""
 RARER: Final = 8
-"""How many times as rare measuring is where no share of the time can limit it."""
+"""The factor on the sampling interval in deterministic mode, where no time budget limits
+measuring."""
 SHARE: Final = 0.1
-"""Part of the time that measuring may take while `every` is above 1."""
+"""The fraction of CPU time that measuring may use while `every` is above 1."""
 PEAK_CREDIT_S: Final = 0.5
-"""Seconds that measuring peaks may take beyond its share: the first inputs are the most varied."""
+"""The extra CPU seconds for measuring peaks at the start, when the inputs vary most."""
 NOISE_BYTES: Final = 1536
-"""Growth within one line that counts as nothing: the meter's own objects, the interpreter's frames,
-the state of one regular expression (1.2 KB)."""
+"""The allocation within one line that is ignored as noise.
+
+It covers the meter's own objects, interpreter frames, and the state of one regular expression (1.2
+KB).
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Use:
-    """What one execution cost."""
+    """The measured cost of one execution."""
 
     lines: int
     volume_bytes: int
@@ -52,13 +62,13 @@ class Use:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Bound:
-    """Most that may be used: a fixed part and a part per byte received."""
+    """An upper limit on a cost: a fixed amount plus an amount for each byte received."""
 
     fixed: int
     per_byte: int
 
     def at(self, received_bytes: int) -> int:
-        """The bound for so many bytes."""
+        """Return the limit for an input of `received_bytes`."""
         return self.fixed + self.per_byte * received_bytes
 
 
@@ -66,7 +76,7 @@ _SUSPENDED: Final = inspect.CO_COROUTINE | inspect.CO_GENERATOR | inspect.CO_ASY
 
 
 class _Clock:
-    """CPU time that goes on in a fork, whose own begins at 0."""
+    """A CPU clock that continues across a fork, where the process's own clock restarts at 0."""
 
     def __init__(self) -> None:
         self._inherited_s = self._forked_s = 0.0
@@ -83,12 +93,14 @@ class _Clock:
 
 
 worked_s: Final = _Clock().read_s
-"""CPU seconds so far, of which measuring gets a share. Wall time would not do: a worker stands
-still while others have their turns."""
+"""A function that returns the CPU seconds used so far, on which measuring budgets are based.
+
+Wall-clock time is unsuitable, because a worker is paused during other workers' time slices.
+"""
 
 
 class _Sampling:
-    """Which executions are measured."""
+    """The counters that decide which executions are measured."""
 
     __slots__ = ("calls", "peaks_s", "since", "spent_s")
 
@@ -111,14 +123,15 @@ _sampling = _Sampling()
 
 
 def due() -> bool:
-    """Whether this execution is one to measure."""
+    """Return whether the current execution should be measured."""
     return _sampling.due()
 
 
 def due_peak() -> bool:
-    """Whether this execution is one to measure the peak of, which is cheap: eight times as often.
+    """Return whether the peak memory of the current execution should be measured.
 
-    Asked after `due` said no. Peaks have a `SHARE` of the time of their own.
+    Call this after `due` returned False. Measuring the peak alone is cheap, so it is done eight
+    times as often, and has a separate time budget of `SHARE`.
     """
     if _sampling.calls % (every // 8 or 1):
         return False
@@ -142,7 +155,7 @@ def _start_tracing() -> None:
 
 @functools.cache
 def _tracemalloc_settings() -> Any:
-    """Return the three numbers of `_Py_tracemalloc_config`; None unless this is Python 3.11."""
+    """Return the three fields of `_Py_tracemalloc_config`, or None unless this is Python 3.11."""
     import ctypes
     import tracemalloc
 
@@ -157,8 +170,8 @@ def _tracemalloc_settings() -> Any:
 
 
 def peak(action: Callable[[], object]) -> int:
-    """Most bytes in use at once while `action` ran; what it raises comes through."""
-    import tracemalloc  # each child has this module, and few measure
+    """Call `action`, and return the most bytes that it had in use at once. Exceptions propagate."""
+    import tracemalloc  # imported lazily, because every worker loads this module and few measure
 
     if tracemalloc.is_tracing():
         return measure(action, ()).peak_bytes
@@ -175,10 +188,11 @@ def peak(action: Callable[[], object]) -> int:
 def measure(
     action: Callable[[], object], modules: tuple[str, ...], *, enough_lines: int = 2**62
 ) -> Use:
-    """Run `action` and count; lines only of `modules` and what lies below them.
+    """Call `action` and return its cost. Count lines only in `modules` and their submodules.
 
-    Counting ends at `enough_lines`; the action goes on at its own speed. What it raises comes
-    through. An active trace function (debugger, coverage) is put back.
+    Counting stops at `enough_lines`, and the action then continues at full speed. Its exceptions
+    propagate. An active trace function, such as that of a debugger or of coverage.py, is restored
+    afterwards.
     """
     import tracemalloc
 
@@ -203,12 +217,12 @@ def measure(
 
 
 def exhausted() -> bool:
-    """Whether the measurement under way has counted enough: an action may then end early."""
+    """Return whether the current measurement has reached `enough_lines`, so the action may stop."""
     return bool(_running) and _running[-1].lines >= _running[-1].enough
 
 
 class _Meter:
-    """Counters, and the callbacks that feed them."""
+    """The counters of one measurement, and the tracing callbacks that update them."""
 
     __slots__ = (
         "codes",
@@ -224,7 +238,7 @@ class _Meter:
     )
 
     codes: dict[CodeType, tuple[bool, int]]
-    """Whether lines of the code count, and what `_frame_bytes` says of its frames."""
+    """For each code object: whether its lines are counted, and the `_frame_bytes` of its frames."""
 
     def __init__(self, modules: tuple[str, ...], enough: int) -> None:
         import tracemalloc
@@ -239,8 +253,10 @@ class _Meter:
         self.peak = 0
         self.last = 0
         self.slack = 0
-        """Bytes of frames that became objects only because they are watched. An instrumented
-        function has a bigger one, and a verdict must not depend on instrumentation."""
+        """The bytes of frame objects that exist only because of tracing, which are not counted.
+
+        Instrumented functions have larger frames, and a verdict must not depend on instrumentation.
+        """
 
     def run(self, action: Callable[[], object]) -> None:
         self.last = self.traced_memory()[0]
@@ -256,7 +272,7 @@ class _Meter:
             self.peak = max(0, self.peak - base)
 
     def known(self, frame: FrameType) -> tuple[bool, int]:
-        """What `codes` says of the frame's code."""
+        """Return the entry of `codes` for the frame's code, and compute it on first use."""
         known = self.codes.get(frame.f_code)
         if known is None:
             name = str(frame.f_globals.get("__name__", ""))
@@ -265,13 +281,14 @@ class _Meter:
         return known
 
     def _count(self) -> None:
-        # Called for each line, and each new number is memory traced: few are made.
+        # This runs for every line, and each new integer is a traced allocation, so create few.
         current, peak = self.traced_memory()
         if peak - self.last > NOISE_BYTES:
             grown = peak - self.last - self.slack
             if grown > NOISE_BYTES:
                 self.volume += grown
-        if peak > self.peak:  # noqa: PLR1730 - a call makes a tuple, which is traced
+        # Calling `max` would allocate a tuple, which is traced.
+        if peak > self.peak:  # noqa: PLR1730 - see above
             self.peak = peak
         self.last = current
         self.slack = 0
@@ -317,7 +334,7 @@ class _Meter:
         def start(code: CodeType, _offset: int) -> Any:
             if not code.co_flags & _SUSPENDED:
                 return monitoring.DISABLE
-            # What has no line of its own was made all the same.
+            # The generator or coroutine object was allocated even if none of its lines are counted.
             self.slack = max(self.slack, self.known(sys._getframe(1))[1])
             return None
 
@@ -335,14 +352,14 @@ class _Meter:
 
 
 def _frame_bytes(frame: FrameType) -> int:
-    """What is made because `frame` is watched, and what it would take by itself.
+    """Return the bytes to ignore for `frame`, because they depend on tracing or instrumentation.
 
-    A coroutine or generator has room for its frame in its own object, as big as that of the frame,
-    and both are bigger in an instrumented function.
+    A coroutine or generator counts twice. Its own object reserves as much space as the frame
+    object, and both are larger for an instrumented function.
     """
     size = sys.getsizeof(frame)
     return 2 * size if frame.f_code.co_flags & _SUSPENDED else size
 
 
 _running: Final[list[_Meter]] = []
-"""Measurements under way, the innermost last."""
+"""The measurements in progress, innermost last."""

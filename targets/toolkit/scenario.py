@@ -1,4 +1,4 @@
-"""Input of a suite: the name of a scenario, and how large it is to be."""
+"""Parses the input of a `Suite` check: a scenario name and a scale factor."""
 
 from __future__ import annotations
 
@@ -8,8 +8,11 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def read(data: bytes, known: Collection[str], largest: float = 100.0) -> tuple[str, float]:
-    """Name and scale, 1 when none is given. FarmError for a name that is not `known`, or a scale
-    that is no number above 0 and up to the largest."""
+    """Return the scenario name and the scale of an input. The scale defaults to 1.
+
+    Raise FarmError unless the name is in `known` and the scale is a number above 0 and at most
+    `largest`.
+    """
     name, _, size = data.decode("utf-8", "replace").partition(" ")
     try:
         scale = float(size or 1)

@@ -1,7 +1,8 @@
-"""Changes that suit any textual input, and that neither a grammar nor changed bytes lead to.
+"""Mutations for any text format that grammars and byte-level mutations are unlikely to produce.
 
-Python's `int`, `float`, `isdigit`, `strip`, `lower` and `\\d` take more than formats allow. No
-branch of a subject tells of that, and none tells of a part that comes a thousand times.
+Python's `int`, `float`, `isdigit`, `strip`, `lower` and `\\d` accept more than most formats allow.
+Coverage cannot guide a fuzzer to such text, or to a part that is repeated a thousand times, because
+neither reaches a new branch.
 """
 
 from __future__ import annotations
@@ -13,13 +14,13 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import words
 
 ZEROS: Final = (0x660, 0x6F0, 0x966, 0xFF10, 0x1D7CE)
-"""Code points of zero in other scripts, whose digits `int` takes."""
+"""The code points of zero in other scripts, whose digits `int` accepts."""
 ALMOST_DIGITS: Final = "\u00b2\u00b9\u2460\u00bd\u2167"
-"""Letters that `isdigit` or `isnumeric` takes, and `int` does not."""
+"""Characters that `isdigit` or `isnumeric` accepts, but `int` rejects."""
 BLANKS: Final = "\t\n\x0b\x0c\x1c\x1f\x85\xa0\u2028\u3000"
-"""Letters that `strip` and `split` take for white space."""
+"""Characters that `strip` and `split` treat as whitespace."""
 FOLDED: Final = {"k": "\u212a", "s": "\u017f", "i": "\u0131\u0130"}
-"""Letter of ASCII → letters that become it when case is ignored."""
+"""For some ASCII letters, the other characters that match them when case is ignored."""
 _BEFORE: Final = ("+", "-", "0", "0x", "0o", "0b", " ", "_", ".", "--")
 _BEHIND: Final = ("_", ".", ".0", "e0", "e999", "j", " ", "\n")
 _NUMBER: Final = re.compile(rb"(?:(?<=\\[uUx])|(?<=%))[0-9a-fA-F]+|[0-9]+")
@@ -28,7 +29,7 @@ _CLOSING: Final = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
 
 
 def odd_number(draw: Draw, digits: str) -> str:
-    """Another spelling of a number of one digit or more, which a careless reader takes."""
+    """Return an unusual variant of a non-empty digit string, which a lax parser may accept."""
     at = draw.integer(0, len(digits) - 1)
     match draw.integer(0, 7):
         case 0 | 1:
@@ -39,16 +40,19 @@ def odd_number(draw: Draw, digits: str) -> str:
             return digits[:at] + draw.choice(ALMOST_DIGITS) + digits[at + 1 :]
         case 3:
             return f"{digits[:at] or 0}_{digits[at:]}"
-        case 4:  # of the same width, as escapes and dates need it
+        case 4:  # keep the width, which escapes and dates require
             return digits[:at] + draw.choice("_+- ") + digits[at + 1 :]
-        case 5:  # an odd count, where digits come in pairs
+        case 5:  # make the count odd where digits must come in pairs
             return digits[:at] + digits[at] * draw.choice((0, 2)) + digits[at + 1 :]
     return draw.choice(_BEFORE) + digits if draw.chance(0.6) else digits + draw.choice(_BEHIND)
 
 
 def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
-    """The input with one such change, in at most `max_size` bytes; unchanged where none fits."""
-    if draw.chance(0.1):  # seldom: long inputs are slow
+    """Apply one text mutation to `data`, and truncate the result to `max_size` bytes.
+
+    The input is only truncated if it has nothing that the chosen mutation applies to.
+    """
+    if draw.chance(0.1):  # rarely, because long inputs are slow
         return _grown(draw, data, max_size)[:max_size]
     pattern = _NUMBER if draw.chance(0.75) else _BLANK_OR_FOLDED
     places = list(pattern.finditer(data, 0, 4096))
@@ -60,13 +64,13 @@ def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
         new = odd_number(draw, old)
     else:
         new = draw.choice(FOLDED.get(old.lower(), BLANKS))
-    is_latin = max(new, default="") <= "\xff" and draw.chance(0.3)  # as headers of HTTP are
+    is_latin = max(new, default="") <= "\xff" and draw.chance(0.3)  # HTTP headers are Latin-1
     spelled = new.encode("latin-1" if is_latin else "utf-8")
     return (data[: place.start()] + spelled + data[place.end() :])[:max_size]
 
 
 def _grown(draw: Draw, data: bytes, max_size: int) -> bytes:
-    """The input with a few tokens repeated up to 8,192 times; a bracket is closed as often."""
+    """Repeat a few tokens of `data` up to 8,192 times, with matching closing brackets."""
     tokens = words(data[:1024])
     if not tokens:
         return data

@@ -1,4 +1,4 @@
-"""Words of the subject's own code, for grammars: empty until an engine has read the code."""
+"""Words extracted from the subject's code, for use in grammars. An engine supplies them."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ _listeners: list[Callable[[], None]] = []
 
 
 def words() -> tuple[bytes, ...]:
-    """What the subject compares with or looks up: keywords, options, magic bytes; may be empty.
+    """Return the constants that the subject compares or looks up, such as keywords or magic bytes.
 
-    The result changes when the subject imports another module during an execution.
+    The result may be empty. It changes when the subject imports another module during an execution.
     """
     return _words
 
@@ -25,5 +25,5 @@ def set_words(words_: Iterable[bytes]) -> None:
 
 
 def listen(listener: Callable[[], None]) -> None:
-    """Call a function whenever the words have changed."""
+    """Register a function to be called whenever the words change."""
     _listeners.append(listener)

@@ -1,10 +1,10 @@
-"""Machinery of `Wire` checks: dialogs as files, and boofuzz in a process of its own."""
+"""Support for `Wire` checks: stored message sequences, and boofuzz in a separate process."""
 
 from __future__ import annotations
 
 from typing import Final
 
 BOOFUZZ: Final = "boofuzz>=0.4.2,<0.5"
-"""Requirement of every `Wire` check, whatever its subject needs."""
+"""The requirement that every `Wire` check has in addition to those of its subject."""
 EXTRA: Final = "pip install 'fuzzfarm[wire]'"
-"""Way to get it."""
+"""The command that installs boofuzz."""

@@ -1,10 +1,10 @@
-"""Writes dialogs of a request graph to stdout, until nobody reads them any more.
+"""Writes message sequences from a boofuzz request graph to stdout until the reader closes it.
 
-    python -m fuzzfarm.targets.toolkit.wire MODULE:FUNCTION SEED MOST-BYTES
+Usage: `python -m fuzzfarm.targets.toolkit.wire MODULE:FUNCTION SEED MAX_BYTES`
 
-The first line is a JSON object: what the graph has, or why there will be no dialogs. Each dialog is
-the lines of its messages and an empty one. It is a program of its own so that boofuzz, which has
-another licence, is no part of the farm's processes.
+The first line is a JSON object with either the number of callbacks in the graph or an error. Each
+sequence follows as one line per message, and ends with an empty line. This is a separate program so
+that boofuzz, which has a different licence, is never loaded into the farm's processes.
 """
 
 from __future__ import annotations
@@ -27,11 +27,14 @@ from fuzzfarm.targets.toolkit.wire.deliveries import delivered, one_by_one
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write
 
 WEB: Final = ("boofuzz.web.app", "tornado.httpserver", "tornado.ioloop", "tornado.wsgi")
-"""Modules of boofuzz's web page, which is never shown: half of the time that its import takes."""
+"""The modules of boofuzz's unused web interface, which account for half of its import time."""
 
 
 def dialogs(walk: Iterable[list[bytes]], rng: random.Random) -> Iterator[list[Message]]:
-    """Every dialog twice: as boofuzz sends it, and in another way, maybe beside the one before."""
+    """Yield each message sequence twice: as boofuzz sends it, and with a random delivery pattern.
+
+    A pattern with two clients uses the previous sequence for the second client.
+    """
     before: list[bytes] = []
     for messages in walk:
         yield one_by_one(messages)
@@ -41,10 +44,10 @@ def dialogs(walk: Iterable[list[bytes]], rng: random.Random) -> Iterator[list[Me
 
 
 def serve(reference: str, seed: int, most_bytes: int, out: BinaryIO) -> None:
-    """Write all that there is to say. FarmError when the graph cannot be used."""
+    """Write the header and endless sequences to `out`. Raise FarmError if the graph is unusable."""
     sys.modules.update(dict.fromkeys(WEB, mock.MagicMock()))
     try:
-        # boofuzz asks for core files of any size when it is imported, and fails if it may not.
+        # On import, boofuzz lifts the size limit of core files, and fails if that is not allowed.
         with mock.patch.object(resource, "setrlimit"):
             from fuzzfarm.targets.toolkit.wire.graphs import Walk
     except ModuleNotFoundError as error:
@@ -67,11 +70,14 @@ def _say(out: BinaryIO, record: dict[str, object]) -> None:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Exit code: 0; what went wrong is said in a line."""
+    """Run the generator and return exit code 0.
+
+    A FarmError is reported as a JSON line on stdout.
+    """
     reference, seed, most_bytes = arguments
     old_names.serve()
     with os.fdopen(os.dup(1), "wb", buffering=1 << 16) as out:
-        os.dup2(2, 1)  # whatever the user's code prints is no dialog
+        os.dup2(2, 1)  # keep the output of the user's code out of the message stream
         try:
             serve(reference, int(seed), int(most_bytes), out)
         except FarmError as error:

@@ -1,4 +1,4 @@
-"""Ways in which messages reach a server: one by one, together, cut, broken off, two at once."""
+"""Delivery patterns for messages: one by one, pipelined, split, truncated or interleaved."""
 
 from __future__ import annotations
 
@@ -12,37 +12,39 @@ from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Message
 
 MOST_CUTS: Final = 3
 MOST_COPIES: Final = 8
-"""How often a pipeline repeats what it is made of, at most."""
+"""The maximum number of times that a pipeline repeats its last messages."""
 _BORDER: Final = re.compile(rb"(?<=[^0-9A-Za-z])|(?=[^0-9A-Za-z])")
-"""Places where parsers change their state: before and behind all that is no letter or digit."""
+"""The positions where parsers tend to change state: before and after each non-alphanumeric byte."""
 Messages = Sequence[bytes]
 
 
 def delivered(messages: Messages, another: Messages, rng: random.Random) -> list[Message]:
-    """The messages on their way, as a network or two clients may send them; `another` dialog is
-    for a second client."""
+    """Return the messages in a random delivery pattern.
+
+    A second client, if any, sends `another`.
+    """
     return rng.choice(_WAYS)(messages, another, rng)
 
 
 def one_by_one(messages: Messages, connection: int = 1) -> list[Message]:
-    """Each message by itself."""
+    """Return one send step for each message."""
     return [Message(SEND, data, connection) for data in messages]
 
 
 def _together(messages: Messages, _another: Messages, rng: random.Random) -> list[Message]:
-    """A pipeline: all of them at once, the last ones several times."""
+    """Pipeline all messages in one send, with the last ones repeated several times."""
     first = rng.randrange(len(messages))
     copies = rng.randint(1, MOST_COPIES)
     return [Message(SEND, b"".join(messages[:first]) + b"".join(messages[first:]) * copies)]
 
 
 def _cut(messages: Messages, _another: Messages, rng: random.Random) -> list[Message]:
-    """Cut where no message ends."""
+    """Split the byte stream at random positions, regardless of where the messages end."""
     return one_by_one(_pieces(b"".join(messages), rng))
 
 
 def _broken_off(messages: Messages, another: Messages, rng: random.Random) -> list[Message]:
-    """The end never comes; the client may be gone, and another one come."""
+    """Omit the end of the stream. In half of the cases, then reconnect and send `another`."""
     begun = one_by_one(_pieces(b"".join(messages), rng)[:-1])
     if rng.random() < 0.5:
         return begun
@@ -50,7 +52,7 @@ def _broken_off(messages: Messages, another: Messages, rng: random.Random) -> li
 
 
 def _interleaved(messages: Messages, another: Messages, rng: random.Random) -> list[Message]:
-    """Two clients, whose messages come in turns, maybe in pieces."""
+    """Interleave the messages of two clients, and sometimes split those of the first."""
     rows = [one_by_one(messages), one_by_one(another, 2)]
     if rng.random() < 0.5:
         rows[0] = one_by_one(_pieces(b"".join(messages), rng))
@@ -63,7 +65,7 @@ def _interleaved(messages: Messages, another: Messages, rng: random.Random) -> l
 
 
 def _pieces(data: bytes, rng: random.Random) -> list[bytes]:
-    """The data in two pieces or more, if it has two bytes."""
+    """Split `data` at up to `MOST_CUTS` random positions, preferably at token boundaries."""
     borders = [found.start() for found in _BORDER.finditer(data, 0, 1 << 16)]
     places = {
         rng.choice(borders) if borders and rng.random() < 0.8 else rng.randrange(len(data) + 1)

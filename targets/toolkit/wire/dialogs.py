@@ -1,10 +1,10 @@
-"""A dialog with a server as text: JSON lines that can be read, edited, cut and played again.
+"""The stored format of a message sequence (a `Dialog`): JSON lines that can be edited and replayed.
 
     {"send": "GET a\\r\\n"}
     {"send": "GET b\\r\\n", "connection": 2}
     {"close": "", "connection": 2}
 
-Each letter stands for the byte of its number (ISO 8859-1), so any bytes are text.
+Each character stands for the byte with the same code (ISO 8859-1), so any bytes can be written.
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ from collections.abc import Iterable
 from typing import Final
 
 SEND: Final = "send"
-"""Direction of what the server gets."""
+"""The direction of bytes that the client sends to the server."""
 RECEIVE: Final = "receive"
-"""Direction of what it answered, for people: nobody waits for it."""
+"""The direction of a server's reply. Such a line is only documentation, and a replay ignores it."""
 CLOSE: Final = "close"
-"""Direction of no bytes: the client ends the connection."""
+"""The pseudo-direction with which the client closes the connection. It carries no bytes."""
 DIRECTIONS: Final = (SEND, RECEIVE, CLOSE)
 MOST_CONNECTIONS: Final = 16
-"""Highest number of a connection."""
+"""The highest allowed connection number."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Message:
-    """Bytes in one direction on one connection, which is opened when first named."""
+    """Bytes in one direction on a numbered connection. A connection is opened on its first use."""
 
     direction: str
     data: bytes = b""
@@ -38,12 +38,12 @@ Dialog = tuple[Message, ...]
 
 
 def write(dialog: Iterable[Message]) -> bytes:
-    """One JSON line for each message."""
+    """Encode a message sequence as one JSON line per message."""
     return "".join(map(_line, dialog)).encode("ascii")
 
 
 def read(data: bytes) -> Dialog:
-    """The inverse of `write`; ValueError names the line that is no message."""
+    """Decode the output of `write`. Raise ValueError with the number of the first invalid line."""
     messages = []
     for number, line in enumerate(data.splitlines(), 1):
         try:

@@ -1,6 +1,6 @@
-"""A request graph of boofuzz, walked: what its requests become when some of their values change.
+"""Walks a boofuzz request graph, and renders its requests with mutated values.
 
-Only the process that writes dialogs imports this (`__main__.py`): nothing else needs boofuzz.
+Only the generator process (`__main__.py`) imports this module, so no other process needs boofuzz.
 """
 
 from __future__ import annotations
@@ -18,36 +18,38 @@ from boofuzz.mutation_context import MutationContext
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 MOST_PATHS: Final = 10_000
-"""Ways through the graph that are walked."""
+"""The maximum number of paths through the graph that are used."""
 PORTION: Final = 64
-"""Mutations of an element that are taken at once, and that combinations choose from."""
+"""The number of an element's mutations that are shuffled together, and kept for combinations."""
 SMALL: Final = 4096
-"""Length of the longest value that is remembered for them."""
+"""The length of the longest value that is kept for combinations."""
 MOST_TOGETHER: Final = 4
-"""Values that a combination changes, at most."""
+"""The maximum number of values that one combination mutates."""
 GIVEN_UP: Final = 100
-"""Dialogs that fail before the graph is given up, if none is good."""
+"""The number of sequences that may fail to render, without any success, before the graph is
+rejected.
+"""
 Path = tuple[Any, ...]
-"""Requests, in the order in which they are sent."""
+"""A list of requests in the order in which they are sent."""
 Mutations = Sequence[Any]
 
 
 class Graph(boofuzz.Session):  # type: ignore[misc]  # boofuzz has no types
-    """A session that only knows what follows what: it opens no file, no socket and no web page."""
+    """A boofuzz session that only records the graph. It opens no file, socket or web interface."""
 
     def __init__(self) -> None:
-        pgraph.Graph.__init__(self)  # not that of `Session`, which does all these
+        pgraph.Graph.__init__(self)  # skip `Session.__init__`, which would open all of them
         self.root = pgraph.Node()
         self.root.name = self.root.label = "root"
         self.add_node(self.root)
 
     def paths(self) -> list[Path]:
-        """Ways from the root to each request; none passes one twice."""
+        """Return the paths from the root to each request. No path visits a request twice."""
         return list(itertools.islice(self._behind(self.root, ()), MOST_PATHS))
 
     @property
     def callbacks(self) -> int:
-        """Functions between two requests: they need a server's replies, and are not called."""
+        """The number of edge callbacks. They are never called, because they need server replies."""
         return sum(edge.callback is not None for edge in self.edges.values())
 
     def _behind(self, node: Any, path: Path) -> Iterator[Path]:
@@ -59,14 +61,17 @@ class Graph(boofuzz.Session):  # type: ignore[misc]  # boofuzz has no types
 
 
 class Walk:
-    """Endless row of dialogs, each as the messages that its client sends.
+    """An endless iterable of message sequences, each a list of the messages that a client sends.
 
-    Every other one changes a single value, as boofuzz would, until all were changed; the rest
-    change several.
+    Every second sequence mutates a single value, as boofuzz would, until all such mutations are
+    used up. The other sequences mutate several values at once.
     """
 
     def __init__(self, build: Callable[[Any], object], seed: int, most_bytes: int) -> None:
-        """`build(session)` connects requests. FarmError when they have no value to change."""
+        """Call `build(session)` to create the graph.
+
+        Raise FarmError if nothing in it is fuzzable.
+        """
         graph = Graph()
         try:
             build(graph)
@@ -86,7 +91,10 @@ class Walk:
             raise FarmError(f"has {what}: session.connect(Request(…)) with a fuzzable primitive")
 
     def __iter__(self) -> Iterator[list[bytes]]:
-        """The dialogs. FarmError when no request can be written down."""
+        """Yield message sequences.
+
+        Raise FarmError if none of the first `GIVEN_UP` can be rendered.
+        """
         plain = self._plain()
         failed = 0
         for number in itertools.count():
@@ -94,7 +102,7 @@ class Walk:
             path, mutations = changed or self._combined()
             try:
                 messages = self._rendered(path, mutations)
-            except Exception as error:  # an element of the user's, or a value that is none for it
+            except Exception as error:  # a user's element failed, or does not accept this value
                 failed += 1
                 if failed == number + 1 == GIVEN_UP:
                     raised = f"{type(error).__name__}: {one_line(error)}"
@@ -104,7 +112,7 @@ class Walk:
                 yield messages
 
     def _plain(self) -> Iterator[tuple[Path, Mutations]]:
-        """Each mutation of each element alone, one of each element in turn."""
+        """Yield every single mutation with its path, taking the elements in round-robin order."""
         rows = [
             (path, self._mutations(path[-1], element))
             for path in self._paths
@@ -116,7 +124,7 @@ class Walk:
             for path, row in rows:
                 try:
                     mutations = next(row, None)
-                except Exception:  # an element of the user's: those beside it are as good as ever
+                except Exception:  # a user's element failed; continue with the other elements
                     continue
                 if mutations is not None:
                     left.append((path, row))
@@ -124,8 +132,11 @@ class Walk:
             rows = left
 
     def _mutations(self, request: Any, element: Any) -> Iterator[Mutations]:
-        """What the element can become. In portions out of order: a library of boofuzz's has much of
-        one kind before it comes to another."""
+        """Yield the mutations of an element, shuffled in batches of `PORTION`.
+
+        Shuffling helps because boofuzz lists many similar values before it moves on to another
+        kind.
+        """
         given = (
             [_decided(request, one) for one in mutations] for mutations in element.get_mutations()
         )
@@ -142,7 +153,7 @@ class Walk:
             )
 
     def _combined(self) -> tuple[Path, Mutations]:
-        """A way through the graph, and changes to a few values on it."""
+        """Return a random path through the graph, and mutations for a few of its values."""
         path = self._rng.choice(self._paths)
         known = [
             remembered
@@ -154,7 +165,7 @@ class Walk:
         return path, [one for remembered in chosen for one in self._rng.choice(remembered)]
 
     def _rendered(self, path: Path, mutations: Mutations) -> list[bytes]:
-        """The bytes of each request, with these values in place of the usual ones."""
+        """Return the bytes of each request on the path, with the mutations applied."""
         by_name = {one.qualified_name: one for one in mutations}
         messages = []
         for request in path:
@@ -169,7 +180,7 @@ class Walk:
 
 
 def _elements(item: Any) -> Iterator[Any]:
-    """What has mutations of its own: primitives, and blocks that do more than to hold some."""
+    """Yield the elements that have their own mutations: primitives, and all but plain blocks."""
     if not item.fuzzable:
         return
     if type(item) in (boofuzz.Request, boofuzz.Block) and getattr(item, "group", None) is None:
@@ -180,13 +191,16 @@ def _elements(item: Any) -> Iterator[Any]:
 
 
 def _length(mutation: Any) -> int:
-    """Number of letters or bytes of its value; 0 for a number."""
+    """Return the length of a mutation's string or bytes value, or 0 for any other value."""
     return len(mutation.value) if isinstance(mutation.value, str | bytes) else 0
 
 
 def _decided(request: Any, mutation: Any) -> Any:
-    """The mutation with its value; one that is a function of the usual value is called now: later
-    it would see what boofuzz's loop has reached by then."""
+    """Return the mutation with a concrete value.
+
+    A value that is a function of the default value is evaluated immediately. Later, the function
+    would see the variables of a later iteration of boofuzz's loop.
+    """
     if not callable(mutation.value):
         return mutation
     usual = request.names[mutation.qualified_name].original_value()

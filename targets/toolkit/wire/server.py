@@ -1,4 +1,4 @@
-"""A server of your own under a `Wire` check: started when needed, played to, and looked after."""
+"""Starts the user's server for a `Wire` check, sends it message sequences, and watches it."""
 
 from __future__ import annotations
 
@@ -22,15 +22,19 @@ from fuzzfarm.targets.toolkit.world.process import KILLED, Command, ServerProces
 
 HOST: Final = "127.0.0.1"
 DYING_S: Final = 10.0
-"""Wall seconds that a server has to die once it takes no more connections."""
+"""The wall-clock seconds to wait for a server to exit once it stops accepting connections."""
 MOST_LINES: Final = 200
-"""Lines of a server's log that a failure shows: reports of a death are long."""
+"""The number of lines of a server's log that a failure shows. Crash reports can be long."""
 _READ_BYTES: Final = 1 << 16
 
 
 def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
-    """The error for a server that was lost: `what` it does, if that was seen, its exit code, and
-    the last lines that it `said`."""
+    """Return the error for a server that crashed, hung or dropped a connection.
+
+    `what` is the state that `Patience.look` observed, or empty. `code` is the exit code, if any,
+    and `said` is the end of the server's log. The result is Undecided if another process killed or
+    froze the server.
+    """
     if not what and code is not None:
         what = "killed" if code in KILLED else f"died with exit code {code}"
     if what in ("killed", FROZEN):
@@ -42,8 +46,11 @@ def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
 
 
 def not_started(why: str, *, again: bool) -> MissingError | Undecided:
-    """The error for a server that does not come up. One that did before (`again`) is tried once
-    more with the next dialog: the machine may be too busy for a moment."""
+    """Return the error for a server that did not start.
+
+    If the server ran before (`again`), the result is Undecided, and the next input tries again. The
+    machine may only have been busy for a moment.
+    """
     if again:
         reason = "the server did not start again after a failure: see whether it starts by hand"
         return Undecided("servers did not start again in time", reason)
@@ -51,7 +58,7 @@ def not_started(why: str, *, again: bool) -> MissingError | Undecided:
 
 
 class Client:
-    """One connection of a dialog: all bytes that went each way."""
+    """One client connection, with all bytes that it has `sent` and `received`."""
 
     def __init__(self, port: int) -> None:
         self.sent = b""
@@ -60,15 +67,19 @@ class Client:
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def send(self, data: bytes) -> None:
-        """Send bytes. A server may refuse to read on behind what is malformed."""
+        """Send `data`. Ignore a connection error, because a server may hang up on malformed
+        input."""
         self.sent += data
         with contextlib.suppress(ConnectionError):
             self._socket.sendall(data)
 
     def hear_out(self, patience: Patience) -> bool:
-        """Send nothing more, and read until the server closes the connection, or has nothing more
-        to say; whether that was all. Stuck when it is busy without an end, or frozen."""
-        with contextlib.suppress(OSError):  # it may have closed the connection already
+        """Close the sending side, and read until the server closes the connection or goes idle.
+
+        Return False if the connection was reset, because replies may then be missing. Raise Stuck
+        if the server stays busy or is frozen.
+        """
+        with contextlib.suppress(OSError):  # the server may have closed the connection already
             self._socket.shutdown(socket.SHUT_WR)
         self._socket.settimeout(LOOK_S)
         patience.begin()
@@ -82,19 +93,20 @@ class Client:
                 if what:
                     raise Stuck(what) from None
                 continue
-            except ConnectionError:  # replies are lost with what the server did not read
+            # A reset, caused by input that the server did not read, discards replies.
+            except ConnectionError:
                 return False
             if not data:
                 return True
             self.received += data
 
     def close(self) -> None:
-        """Leave."""
+        """Close the connection."""
         self._socket.close()
 
 
 class Stuck(Exception):
-    """What a server does in place of an answer."""
+    """The server hangs or is frozen instead of replying. The message is `HANGS` or `FROZEN`."""
 
 
 def _accepts(port: int) -> bool:
@@ -103,8 +115,12 @@ def _accepts(port: int) -> bool:
 
 
 class Server:
-    """A server that listens on 127.0.0.1, as `command(port)` starts it; `answers(port)` says
-    whether it is ready. It is started with the first dialog, and again when one has ended it."""
+    """A server process for a `Wire` check, which listens on a free port of 127.0.0.1.
+
+    `command(port)` returns the command line that starts the server. `answers(port)` returns whether
+    the server is ready, and by default tries to connect. The server is started for the first input,
+    and restarted after an input has brought it down.
+    """
 
     def __init__(self, command: Command, answers: Callable[[int], bool] = _accepts) -> None:
         self._command, self._answers = command, answers
@@ -112,11 +128,14 @@ class Server:
         self._ran = False
 
     def play(self, data: bytes) -> list[Client]:
-        """Play a dialog, and hear the server out: what each client sent and received, but for those
-        that left, or that the server cut off.
+        """Send the message sequence `data` to the server, read all replies, and return the clients.
 
-        Violation when the server dies, or uses CPU time without an end. FarmError when the bytes
-        are no dialog, MissingError when the server does not start.
+        Each client has the bytes that it `sent` and `received`. Clients that the sequence closed,
+        or that the server reset, are left out.
+
+        Raise Violation if the server crashes or keeps using CPU time without replying. Raise
+        FarmError if `data` is not a message sequence, and MissingError if the server does not
+        start.
         """
         try:
             dialog = read(data)
@@ -132,7 +151,7 @@ class Server:
             return _play(dialog, process, clients)
         except Stuck as hung:
             what, code = str(hung), None
-        except OSError:  # it is dead, or takes no connection
+        except OSError:  # the server has exited or accepts no connections
             what, code = "", process.ended(DYING_S)
         finally:
             for client in clients:
@@ -146,7 +165,7 @@ class Server:
         return []
 
     def stop(self) -> None:
-        """End it."""
+        """Stop the server if it is running."""
         if self._process is not None:
             self._process.stop()
             self._process = None
@@ -162,7 +181,10 @@ class Server:
 
 
 def _play(dialog: Dialog, process: ServerProcess, clients: list[Client]) -> list[Client]:
-    """The clients that were heard out; all that were opened are put into `clients`."""
+    """Send the messages, and return the clients whose replies were read completely.
+
+    Every client that is opened is also appended to `clients`, so that the caller can close it.
+    """
     here: dict[int, Client] = {}
     for message in dialog:
         if message.direction == SEND:

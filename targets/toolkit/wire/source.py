@@ -1,4 +1,4 @@
-"""Dialogs of a request graph, as the process that has boofuzz writes them."""
+"""Starts the boofuzz generator process, and reads the message sequences that it writes."""
 
 from __future__ import annotations
 
@@ -18,14 +18,17 @@ _READ_BYTES: Final = 1 << 16
 
 
 class Source:
-    """An endless row of dialogs, each as `dialogs.read` takes it, from a process that ends with
-    this one."""
+    """An endless iterable of message sequences in the format of `dialogs.read`.
+
+    They come from a child process, which ends when this process does.
+    """
 
     def __init__(self, graph: str, seed: int, most_bytes: int, farm: Sequence[str] = ()) -> None:
-        """`graph(session)` connects requests of boofuzz; no dialog sends more than `most_bytes`.
+        """Start the generator for the function that the reference `graph` names.
 
-        `farm`: the interpreter that has boofuzz, and folders to import from, where that is not this
-        process's own.
+        No sequence is built from more than `most_bytes` of requests. `farm` is the interpreter that
+        has boofuzz, followed by its import folders. By default, this process's interpreter and path
+        are used.
         """
         python, *path = farm or (sys.executable,)
         self._graph = graph
@@ -39,12 +42,15 @@ class Source:
 
     @property
     def pid(self) -> int:
-        """Id of the process."""
+        """The process ID of the generator."""
         return self._process.pid
 
     def __iter__(self) -> Iterator[bytes]:
-        """The dialogs. FarmError when the graph cannot be used, or when the process ends."""
-        assert self._process.stdout is not None  # a pipe was asked for
+        """Yield message sequences.
+
+        Raise FarmError if the graph is unusable or the generator exits.
+        """
+        assert self._process.stdout is not None  # the process was started with a pipe
         pipe = self._process.stdout.fileno()
         head, _, rest = self._head(pipe)
         self._heed(head)
@@ -63,7 +69,7 @@ class Source:
         return said.partition(b"\n")
 
     def _heed(self, line: bytes) -> None:
-        """Take in what the process says of itself."""
+        """Handle a status line of the generator: raise its error, or count ignored callbacks."""
         record = json.loads(line) if line.startswith(b'{"') and line.rstrip().endswith(b"}") else {}
         if "refused" in record:
             kind = MissingError if record["exit_code"] == MissingError.exit_code else FarmError

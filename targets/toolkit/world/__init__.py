@@ -1,1 +1,1 @@
-"""Surroundings of servers under test: processes, clocks, networks, disks."""
+"""The environment of servers under test: processes, clocks, networks and disks."""

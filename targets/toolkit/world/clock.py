@@ -1,4 +1,4 @@
-"""Time for what lives in this process: it passes when somebody says so."""
+"""Virtual and real clocks for subjects that run inside this process."""
 
 from __future__ import annotations
 
@@ -6,34 +6,34 @@ import time
 
 
 class VirtualClock:
-    """Milliseconds since 1970 that stand still between two calls of `wait`."""
+    """A clock in milliseconds since 1970 that advances only when `wait` is called."""
 
     exact = True
-    """Whether nothing but `wait` lets time pass."""
+    """Whether time passes only through `wait`."""
 
     def __init__(self, now_ms: int = 1_700_000_000_000) -> None:
         self._now_ms = now_ms
 
     def __call__(self) -> int:
-        """The time in milliseconds."""
+        """Return the current time in milliseconds since 1970."""
         return self._now_ms
 
     def wait(self, ms: int) -> None:
-        """Let so much time pass."""
+        """Advance the clock by `ms` milliseconds."""
         self._now_ms += ms
 
 
 class RealClock:
-    """The time of this machine."""
+    """The system clock, with the same interface as `VirtualClock`."""
 
     exact = False
 
     def __call__(self) -> int:
-        """Milliseconds since 1970."""
+        """Return the current time in milliseconds since 1970."""
         return time.time_ns() // 1_000_000
 
     def wait(self, ms: int) -> None:
-        """Sleep so long."""
+        """Sleep for `ms` milliseconds."""
         time.sleep(ms / 1000)
 
 

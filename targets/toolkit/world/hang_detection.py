@@ -1,4 +1,4 @@
-"""Tells a server process that hangs from one that is slow, starved, or frozen by somebody."""
+"""Distinguishes a hanging server from one that is slow, starved of CPU, or stopped by a signal."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from typing import Final
 from fuzzfarm.targets.toolkit import remarks
 
 BUSY_S: Final = 0.5
-"""CPU seconds that a server may use for an answer."""
+"""The CPU seconds that a server may use for one reply."""
 ASLEEP: Final = 8
-"""Looks in a row at a process that sleeps, though it has something to do."""
+"""The number of consecutive polls that must find all threads asleep before a server counts as
+idle."""
 LOOK_S: Final = 0.05
-"""Wall seconds between two looks, for whoever waits."""
+"""The wall-clock seconds that callers should wait between two polls."""
 HANGS, SLEEPS, FROZEN = "hangs", "sleeps over a request", "frozen"
-"""What a process does, in words."""
+"""The states of a server that does not reply. They appear in messages and in crash IDs."""
 DISTURBED: Final = (
     "another process killed or froze the servers: see whether the machine is out of memory"
 )
@@ -24,10 +25,14 @@ _TICKS: Final = os.sysconf("SC_CLK_TCK")
 
 
 class Undecided(Exception):
-    """The end of an execution without a verdict, such as when somebody else froze the server."""
+    """An execution that ended without a verdict, such as when another process froze the server."""
 
     def __init__(self, remark: str, reason: str = "") -> None:
-        """`reason` is for `remarks.untested`. It is empty for what is common in a healthy run."""
+        """Create the error with a `remark` for the run's summary.
+
+        `reason` is passed to `remarks.untested`. Leave it empty for outcomes that are common in a
+        healthy run.
+        """
         super().__init__(remark)
         self.reason = reason
 
@@ -39,30 +44,35 @@ class Undecided(Exception):
 
 
 def disturbed(what: str) -> Undecided:
-    """The error for a server that somebody else `killed`, or that is `frozen`."""
+    """Return the error for a server that another process has `killed` or `frozen`."""
     return Undecided(f"servers {what} by somebody else, and started again", DISTURBED)
 
 
 class Patience:
-    """How long an answer of one process is waited for. Wall time does not count, as others may have
-    the processor."""
+    """Decides how long to wait for a server's reply, from its CPU time and thread states.
+
+    Wall-clock time is not used, because other processes may be occupying the CPU.
+    """
 
     def __init__(self, pid: int) -> None:
         self._process = pathlib.Path(f"/proc/{pid}")
         self.begin()
 
     def begin(self) -> None:
-        """Start to wait for another answer."""
+        """Reset the counters before waiting for another reply."""
         self._last_s: float | None = None
         self._used_s = 0.0
         self._asleep = 0
 
     def look(self) -> str:
-        """Name of what the process does in place of an answer: HANGS, SLEEPS or FROZEN. Empty while
-        it may still answer, and when it has ended: then its connections are closed."""
+        """Poll the process, and return HANGS, SLEEPS or FROZEN if it is not going to reply.
+
+        Return an empty string while it may still reply. Also do so if it has exited, because the
+        caller then sees its connections close.
+        """
         try:
             used_s = sum(map(float, _fields(self._process)[11:13])) / _TICKS
-            # The server may be a thread of this process: who asks is no part of it.
+            # The server may be a thread of this process, so leave out the polling thread.
             own = str(threading.get_native_id())
             threads = [it for it in (self._process / "task").iterdir() if it.name != own]
             states = {_fields(thread)[0] for thread in threads}
@@ -70,7 +80,7 @@ class Patience:
             return ""
         more_s = 0.0 if self._last_s is None else used_s - self._last_s
         self._last_s = used_s
-        # A virtual machine that stood still counts that as time of whoever had the processor.
+        # Cap each step, because a pause of a virtual machine is charged to the running process.
         self._used_s += min(more_s, 2 * LOOK_S)
         self._asleep = self._asleep + 1 if states == {"S"} else 0
         if states & {"T", "t"}:
@@ -81,5 +91,5 @@ class Patience:
 
 
 def _fields(process: pathlib.Path) -> list[str]:
-    """What the kernel tells of a process or thread, from its state on."""
+    """Return the fields of a process's or thread's `stat` file, starting with its state."""
     return (process / "stat").read_text(encoding="utf-8").rpartition(")")[2].split()

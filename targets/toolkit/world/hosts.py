@@ -1,10 +1,10 @@
-"""Hosts of a world: each runs a program of its own, with a clock, a folder, and mishaps.
+"""Simulated hosts, each with its own program, clock and disk, that can be killed or paused.
 
 ```
 with World(seed=1) as world:
     a, b = world.host("a"), world.host("b")
-    node = a.start(Node, "first argument")     # Node(a, "first argument").run() is the program
-    world.run(5.0)                             # five virtual seconds
+    node = a.start(Node, "first argument")  # runs Node(a, "first argument").run()
+    world.run(5.0)  # five virtual seconds
     world.network.cut([a.address], [b.address])
 ```
 """
@@ -29,35 +29,36 @@ from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives, VirtualLoop
 from fuzzfarm.targets.toolkit.world.network import Network
 
 BEGIN_S: Final = 1_700_000_000.0
-"""Time that clocks show when a world begins, in seconds since 1970."""
+"""The time that clocks show when a world begins, in seconds since 1970."""
 STEP_S: Final = 0.25
-"""Virtual seconds between two looks at something that is waited for."""
+"""The virtual seconds between two polls of a condition in `World.waits`."""
 P = TypeVar("P", bound="Program")
 
 
 @functools.cache
 def _disks(_process: int) -> pathlib.Path:
-    """The folder for all worlds of a process; it goes, even if the process is killed."""
+    """Return the folder for this process's worlds. It is removed even if the process is killed."""
     return own_folder("fuzzfarm-world-")
 
 
 class Program(Protocol):
-    """Program of a host."""
+    """A program that runs on a host."""
 
     async def run(self) -> object:
-        """Serve until it is cancelled, which is a polite end: it may say goodbye."""
+        """Serve until cancelled. Cancellation is a graceful shutdown, so clean-up code may run."""
 
 
 class Host:
-    """A machine with one program; made by `World.host`."""
+    """A simulated machine that runs one program at a time. Create it with `World.host`."""
 
     def __init__(self, world: World, name: str, address: str) -> None:
         self.name = name
         self.address = address
         self.skew_s = 0.0
-        """Seconds by which its clock is ahead."""
+        """The seconds by which the host's clock is ahead."""
         self.random = random.Random()
-        """Chance for its program: the same in every run of the same world."""
+        """The random generator for the host's program, seeded from the world's seed at each
+        start."""
         self._world = world
         self._life: Life | None = None
         self._context = contextvars.copy_context()
@@ -67,7 +68,7 @@ class Host:
 
     @property
     def is_running(self) -> bool:
-        """Whether its program runs, if only paused."""
+        """Whether the host's program is running. A paused program counts as running."""
         return self._main is not None and not self._main.done() and not self._is_dead
 
     @property
@@ -76,29 +77,36 @@ class Host:
 
     @property
     def folder(self) -> pathlib.Path:
-        """Folder of the host, its disk: it outlives programs."""
+        """The folder that serves as the host's disk.
+
+        Its contents survive restarts of the program.
+        """
         if self._folder is None:
             self._folder = self._world.folder / self.name
             self._folder.mkdir()
         return self._folder
 
     def lose_disk(self) -> None:
-        """Let its next life begin with an empty folder."""
+        """Delete the host's folder, so that the next program starts with an empty disk."""
         if self._folder is not None:
             shutil.rmtree(self._folder)
             self._folder = None
 
     def time(self) -> float:
-        """Seconds since 1970, as its clock shows them."""
+        """Return the host's wall-clock time in seconds since 1970, including `skew_s`."""
         return BEGIN_S + self._world.loop.time() + self.skew_s
 
     def monotonic(self) -> float:
-        """Seconds of a clock that nobody sets."""
+        """Return the seconds of the event loop's monotonic clock, which `skew_s` does not
+        affect."""
         return self._world.loop.time()
 
     def start(self, make: Callable[..., P], *arguments: Any, **terms: Any) -> P:
-        """Run the program `make(host, …)`, in place of one that has ended; returns it. It is a
-        coroutine, or has one named `run`."""
+        """Start the program `make(host, *arguments, ...)` on this host, and return it.
+
+        `make` returns a coroutine, or an object with an `async def run()` method. Raise
+        RuntimeError if the host's previous program is still running.
+        """
         if self.is_running:
             raise RuntimeError(f"{self.name} runs already: end its program first")
         self._lives += 1
@@ -113,27 +121,30 @@ class Host:
         return program
 
     def do(self, action: Callable[..., Any], *arguments: Any, **terms: Any) -> Any:
-        """Call something as its program would; returns the result."""
+        """Call `action` as if the host's program had called it, and return the result.
+
+        Tasks and sockets that the action creates belong to this host.
+        """
         return self._context.copy().run(lambda: action(*arguments, **terms))
 
     @property
     def is_paused(self) -> bool:
-        """Whether its program stands still."""
+        """Whether the host's program is paused."""
         return self._life is not None and self._life.is_paused
 
     def move(self) -> None:
-        """Let its next life have another address."""
+        """Give the host a new address, which its next program will use."""
         self.address = self._world.new_address()
         self._world.network.names[self.name] = self.address
 
     def kill(self) -> None:
-        """End its program at once: nothing more of it runs."""
+        """End the program immediately, like SIGKILL. None of its clean-up code runs."""
         if self._life is not None and not self._life.is_dead:
             self._life.is_dead = True
             self._world.bury(self._life)
 
     def stop(self, within_s: float = 10.0) -> None:
-        """End its program politely, by cancelling it; by force if it takes longer."""
+        """Shut the program down gracefully by cancelling it. Kill it after `within_s` seconds."""
         if self._main is not None and self.is_running:
             self.resume()
             self._main.cancel()
@@ -141,14 +152,16 @@ class Host:
         self.kill()
 
     def pause(self) -> None:
-        """Let its program stand still, as a machine without a processor does."""
+        """Pause the whole program until `resume` is called, like SIGSTOP."""
         if self.is_running and self._life is not None and not self._life.is_paused:
             self._life.is_paused = True
             self._world.loop.silent += 1
 
     def pause_task(self, number: int) -> None:
-        """Let one task of its program stand still while the others go on. Tasks are counted from
-        the oldest, 0, and behind the last one from the beginning again."""
+        """Pause one task of the program while its other tasks continue.
+
+        Tasks are numbered from 0, oldest first. `number` is taken modulo the number of tasks.
+        """
         life = self._life
         if self.is_running and life is not None:
             context = list(life.tasks.values())[number % len(life.tasks)]
@@ -157,7 +170,7 @@ class Host:
                 self._world.loop.silent += 1
 
     def resume(self) -> None:
-        """Let its program and all of its tasks go on, with what has become due meanwhile."""
+        """Resume the program and all of its tasks. Callbacks that became due meanwhile then run."""
         life = self._life
         if life is not None and (life.is_paused or life.still):
             self._world.loop.silent -= life.is_paused + len(life.still)
@@ -167,7 +180,10 @@ class Host:
 
 
 class World:
-    """Hosts on one network, in virtual time. `seed` decides all that is left to chance."""
+    """A deterministic simulation of hosts on one network, in virtual time.
+
+    `seed` determines every random decision. Use the world as a context manager, or call `close`.
+    """
 
     def __init__(self, seed: int = 0) -> None:
         self.seed = seed
@@ -182,7 +198,7 @@ class World:
         self._clean: Callable[[], object] = lambda: None
 
     def _make(self, chance: random.Random) -> tuple[Lives, Network]:
-        """Event loop and network of a new world."""
+        """Return the event loop and the network for a new world."""
         loop = VirtualLoop()
         return loop, Network(loop, chance)
 
@@ -194,14 +210,17 @@ class World:
 
     @property
     def folder(self) -> pathlib.Path:
-        """The folder that holds those of the hosts."""
+        """The temporary folder that contains the folders of the hosts."""
         if self._folder is None:
             self._folder = pathlib.Path(tempfile.mkdtemp(dir=_disks(os.getpid())))
             self._clean = weakref.finalize(self, shutil.rmtree, self._folder, ignore_errors=True)
         return self._folder
 
     def host(self, name: str, address: str = "") -> Host:
-        """Another host; it may have the address of one whose program has ended."""
+        """Add a host and return it. Raise ValueError if the name is taken.
+
+        The host gets a new address by default. It may reuse that of a host whose program has ended.
+        """
         if name in self.hosts:
             raise ValueError(f"there is a host {name!r} already")
         made = Host(self, name, address or self.new_address())
@@ -210,19 +229,24 @@ class World:
         return made
 
     def new_address(self) -> str:
-        """An address that nobody had before."""
+        """Return an address that this world has not assigned before."""
         self._addresses += 1
         return f"10.0.{self._addresses >> 8}.{self._addresses & 255}"
 
     def run(self, seconds: float) -> None:
-        """Let so much time pass. What a program did not catch is raised here."""
+        """Run the world for `seconds`.
+
+        Then raise the first exception that a program did not catch.
+        """
         self.loop.run_until_complete(asyncio.sleep(seconds))
         if self._failures:
             raise self._failures.pop(0)
 
     def waits(self, holds: Callable[[], bool], within_s: float) -> float | None:
-        """Let time pass until something holds; the seconds that it took, None if it did not
-        within so many."""
+        """Run the world until `holds()` is true, and return how many seconds that took.
+
+        Return None if the condition is still false after `within_s` seconds.
+        """
         began_s = self.loop.time()
         while not holds():
             if self.loop.time() - began_s >= within_s:
@@ -231,7 +255,7 @@ class World:
         return self.loop.time() - began_s
 
     def close(self) -> None:
-        """End all programs, and remove what they wrote."""
+        """Kill all programs, and delete the folders of the hosts."""
         if self.loop.is_closed():
             return
         for host in self.hosts.values():
@@ -240,16 +264,21 @@ class World:
             for task in life.tasks:
                 task._log_destroy_pending = False  # type: ignore[attr-defined]  # typeshed lacks it
                 coroutine = task.get_coro()
-                with contextlib.suppress(BaseException):  # whatever it does, it is too late
+                # Errors in clean-up code do not matter once the world has ended.
+                with contextlib.suppress(BaseException):
                     if coroutine is not None:
                         coroutine.close()
         self.loop.close()
         self._clean()
 
     def bury(self, life: Life) -> None:
-        """Take a life that ended off the network; its tasks stay as they are until the world
-        ends, as their `finally` must not run."""
-        self.loop.silent += 1 - life.is_paused - len(life.still)  # those are counted already
+        """Disconnect a killed program from the network and the event loop.
+
+        Its tasks stay suspended until the world is closed, because their `finally` blocks must not
+        run.
+        """
+        # A paused program and paused tasks are already counted.
+        self.loop.silent += 1 - life.is_paused - len(life.still)
         life.is_paused = False
         life.still.clear()
         life.held.clear()
@@ -258,7 +287,7 @@ class World:
         self.loop.end(life)
 
     def note_end(self, main: asyncio.Task[Any]) -> None:
-        """Keep the error that a program ended with."""
+        """Record the exception that ended a program, if any, for `run` to raise."""
         if not main.cancelled() and (error := main.exception()) is not None:
             self._failures.append(error)
 

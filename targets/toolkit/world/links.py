@@ -5,23 +5,23 @@ from __future__ import annotations
 import dataclasses
 
 Address = tuple[str, int]
-"""Address of a host, and port."""
+"""A host's IP address and a port."""
 
 
 @dataclasses.dataclass(slots=True)
 class Link:
-    """The way from one host to another, in this direction."""
+    """The properties of the network path from one host to another, in one direction."""
 
     delay_s: float = 0.001
     spread_s: float = 0.0
-    """Up to so much is added by chance, so that datagrams pass one another."""
+    """The maximum random delay that is added to `delay_s`, so that datagrams can be reordered."""
     loss: float = 0.0
-    """Part of the datagrams that is lost by chance, from 0 to 1."""
+    """The probability that a datagram is lost, from 0 to 1."""
     is_cut: bool = False
-    """Nothing arrives, and the sender does not notice."""
+    """Whether the link silently drops all traffic."""
     refuses: bool = False
-    """Sending raises an error: the host knows that there is no way."""
+    """Whether sending fails at once with "Network is unreachable"."""
     lose: int = 0
-    """So many datagrams are lost next."""
+    """The number of upcoming datagrams to drop."""
     double: int = 0
-    """So many datagrams arrive twice, next."""
+    """The number of upcoming datagrams to deliver twice."""

@@ -1,9 +1,9 @@
-"""An event loop in virtual time, for programs of several hosts at once.
+"""An event loop that runs the programs of several hosts in virtual time.
 
-Time passes when everything waits, and then at once to what comes next. The standard functions of
-asyncio (`sleep`, `start_server`, `create_datagram_endpoint`…) work as ever; their other end is a
-`Network`. All order is that in which things were asked for, so the same program gives the same
-history each time.
+When all tasks are waiting, the clock jumps to the next scheduled event. The standard asyncio
+functions, such as `sleep`, `start_server` and `create_datagram_endpoint`, work as usual, but use a
+simulated `Network`. Callbacks run in the order in which they were scheduled, so the same program
+always produces the same history.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class Sockets(Protocol):
 
 
 class Life:
-    """One life of a host, from the start of its program to its end."""
+    """One run of a host's program, from its start to its end."""
 
     __slots__ = ("address", "held", "is_dead", "is_paused", "still", "tasks")
 
@@ -57,20 +57,22 @@ class Life:
         self.is_dead = False
         self.is_paused = False
         self.held: list[asyncio.Handle] = []
-        """Callbacks that were due while it was paused."""
+        """The callbacks that became due while the program was paused."""
         self.tasks: dict[asyncio.Task[Any], contextvars.Context] = {}
-        """Tasks of the life that have not ended, in the order in which they began, with the
-        context that each runs in."""
+        """The program's unfinished tasks, oldest first, each with the context that it runs in."""
         self.still: dict[int, contextvars.Context] = {}
-        """Contexts, by `id`, of the tasks that stand still while others go on."""
+        """The contexts of the individually paused tasks, by `id`."""
 
 
 LIFE: Final[contextvars.ContextVar[Life | None]] = contextvars.ContextVar("LIFE", default=None)
-"""Life that the running code belongs to; None: that of nobody, such as a check."""
+"""The program that the running code belongs to, or None for other code, such as a check."""
 
 
 class Lives(asyncio.BaseEventLoop):
-    """Base of all loops of worlds: it knows whose each task is, and runs nothing of the dead."""
+    """The base class of a world's event loop.
+
+    It tracks which program owns each task, and skips the callbacks of paused and killed programs.
+    """
 
     _ready: Any
     _scheduled: Any
@@ -79,18 +81,20 @@ class Lives(asyncio.BaseEventLoop):
         super().__init__(*terms)
         self.network: Sockets | None = None
         self.silent = 0
-        """Number of lives that are paused or dead, and of tasks that stand still: what they have
-        asked for must not run."""
+        """The number of paused programs, killed programs and paused tasks.
+
+        While it is 0, no callback has to be checked before it runs.
+        """
 
     def post(self, delay_s: float, action: Callable[..., object], *arguments: Any) -> None:
-        """Call `action` so many seconds from now, whoever lives then."""
+        """Call `action` after `delay_s` seconds, even if the calling program has ended by then."""
         raise NotImplementedError
 
     def end(self, life: Life) -> None:
-        """Close what the operating system would close with a process."""
+        """Close the resources that the operating system would close when a process exits."""
 
     def create_task(self, coro: Any, **terms: Any) -> asyncio.Task[Any]:
-        """A task, which the life that it belongs to knows."""
+        """Create a task, and register it with the program that it belongs to."""
         context = terms.pop("context", None) or contextvars.copy_context()
         task = super().create_task(coro, context=context, **terms)
         life = context.get(LIFE)
@@ -100,12 +104,12 @@ class Lives(asyncio.BaseEventLoop):
         return task
 
     def resume(self, life: Life) -> None:
-        """Run what was due while the life was paused."""
+        """Schedule the callbacks that became due while the program was paused."""
         self._ready.extend(life.held)
         life.held.clear()
 
     def _run_ready(self) -> bool:
-        """Run what is due now, but for those who are paused or dead; whether there was anything."""
+        """Run the ready callbacks, except paused and killed ones. Return whether any ran."""
         ready, ran = self._ready, False
         for _ in range(len(ready)):
             handle = ready.popleft()
@@ -116,7 +120,7 @@ class Lives(asyncio.BaseEventLoop):
         return ran
 
     def _take_due(self, now_s: float) -> None:
-        """Let timers of this time be due."""
+        """Move timers that expire by `now_s` to the ready queue."""
         timers = self._scheduled
         while timers and timers[0]._when <= now_s:
             handle = heapq.heappop(timers)
@@ -135,10 +139,10 @@ class Lives(asyncio.BaseEventLoop):
         return True
 
     def _timer_handle_cancelled(self, _handle: asyncio.TimerHandle) -> None:
-        """Nothing: a cancelled timer is left out when its time comes."""
+        """Do nothing. A cancelled timer is skipped when it expires."""
 
     def _check_closed(self) -> None:
-        """Nothing: it is no error when a program still does something as its world ends."""
+        """Do nothing. A program may still use the loop while its world is being closed."""
 
     @property
     def _network(self) -> Sockets:
@@ -148,7 +152,7 @@ class Lives(asyncio.BaseEventLoop):
 
 
 class VirtualLoop(Lives):
-    """The loop of a world in virtual time; `network` answers for its sockets."""
+    """The event loop of a world in virtual time. It delegates socket operations to `network`."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -157,16 +161,16 @@ class VirtualLoop(Lives):
         self._count = 0
 
     def time(self) -> float:
-        """Seconds since the world began."""
+        """Return the virtual seconds since the world began."""
         return self._now_s
 
     def post(self, delay_s: float, action: Callable[..., object], *arguments: Any) -> None:
-        """Call `action` so many seconds from now: quicker than `call_later`."""
+        """Call `action` after `delay_s` seconds. This is faster than `call_later`."""
         self._count += 1
         heapq.heappush(self._posts, (self._now_s + delay_s, self._count, action, arguments))
 
     def _run_once(self) -> None:
-        """Run what is due, or else go on to the time at which something is."""
+        """Run the callbacks that are due. If none is ready, first advance to the next event."""
         timers, posts = self._scheduled, self._posts
         while timers and timers[0]._cancelled:
             heapq.heappop(timers)._scheduled = False
@@ -184,24 +188,24 @@ class VirtualLoop(Lives):
         self._take_due(self._now_s)
         self._run_ready()
 
-    # What the loops of asyncio have, and needs no operating system here
+    # asyncio's loop methods, implemented without the operating system
 
     def _write_to_self(self) -> None:
-        """There is no other thread to wake this one."""
+        """Do nothing, because no other thread has to wake this loop."""
 
-    def run_in_executor(  # type: ignore[override]  # nobody hands over an executor
+    def run_in_executor(  # type: ignore[override]  # callers never pass an executor
         self, _executor: None, func: Callable[..., Any], *args: Any
     ) -> asyncio.Future[Any]:
-        """The result at once: threads would run in an order of their own."""
+        """Call `func` immediately, because threads would make the order nondeterministic."""
         future = self.create_future()
         try:
             future.set_result(func(*args))
-        except Exception as error:  # whoever waits for the result gets it
+        except Exception as error:  # the code that awaits the future gets the exception
             future.set_exception(error)
         return future
 
     async def getaddrinfo(self, host: Any, port: Any, **_terms: Any) -> list[Any]:
-        """The address of a host by its name."""
+        """Resolve the name of a host in the simulated network."""
         address = self._network.resolve(host)
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port or 0))]
 
@@ -212,7 +216,7 @@ class VirtualLoop(Lives):
         remote_addr: tuple[str, int] | None = None,
         **_terms: Any,
     ) -> tuple[asyncio.DatagramTransport, asyncio.DatagramProtocol]:
-        """An endpoint of the host that the running code belongs to."""
+        """Open a datagram endpoint on the host that the running code belongs to."""
         protocol = protocol_factory()
         transport = self._network.bind(protocol, local_addr, remote_addr)
         protocol.connection_made(transport)
@@ -225,7 +229,7 @@ class VirtualLoop(Lives):
         port: int | None = None,
         **_terms: Any,
     ) -> asyncio.AbstractServer:
-        """A server of the host that the running code belongs to."""
+        """Start a server on the host that the running code belongs to."""
         return self._network.listen(protocol_factory, port or 0)
 
     async def create_connection(  # type: ignore[override]  # sockets have no meaning here
@@ -237,7 +241,7 @@ class VirtualLoop(Lives):
         ssl: Any = None,
         **_terms: Any,
     ) -> tuple[asyncio.Transport, asyncio.Protocol]:
-        """A connection to another host, or to the own one. OSError when nobody takes it."""
+        """Connect to a server on any host, including this one. Raise OSError if that fails."""
         if ssl:
             raise NotImplementedError("a world has no TLS: connect without it")
         transport = await self._network.connect((host or "localhost", port or 0))

@@ -1,4 +1,4 @@
-"""Marks in the program of a failing test case: which node a step has met, at which virtual time."""
+"""Annotates the steps of a failing test case with the node and the virtual time of each step."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from hypothesis import currently_in_test_context, note
 
 
 def mark(node: str, time_s: float) -> None:
-    """Have a comment stand before the current step; reports draw a timeline from these."""
+    """Add a comment before the current step. Reports draw a timeline from these comments."""
     if currently_in_test_context():
         note(f"# at {time_s:.1f} s: {node}")

@@ -1,7 +1,7 @@
-"""Hosts in network namespaces of their own: whatever they send passes a switch in this process.
+"""Runs each host in its own network namespace, with all packets routed through this process.
 
-A cut or slow link then does to a stream what it does in a machine room: the kernel sends again,
-waits longer each time, and gives up. It takes the right to make namespaces, which root mostly has.
+A cut or slow link then affects TCP as in a real network: the kernel retransmits, backs off, and
+finally gives up. Creating namespaces needs a privilege that usually only root has.
 """
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ from fuzzfarm.targets.toolkit.world.real_sockets import Edge, RealLoop, RealWorl
 from fuzzfarm.targets.toolkit.world.streams import Stream
 
 NETWORK: Final = "198.51.100"
-"""Beginning of all addresses: a range for examples, which no machine has."""
+"""The prefix of all host addresses. The range is reserved for documentation, so it is unused."""
 _LIBC: Final = ctypes.CDLL(None, use_errno=True)
 _CLONE_NEWNET: Final = 0x40000000
 _HERE: Final = "/proc/thread-self/ns/net"
 _SET_ADDRESS, _SET_MASK, _SET_FLAGS, _SET_SIZE = 0x8916, 0x891C, 0x8914, 0x8922
-"""Numbers of the kernel's requests SIOCSIFADDR, …NETMASK, …FLAGS and …MTU."""
+"""The ioctl numbers SIOCSIFADDR, SIOCSIFNETMASK, SIOCSIFFLAGS and SIOCSIFMTU."""
 _MAKE_TUNNEL: Final = 0x400454CA
-"""Number of the request TUNSETIFF."""
+"""The ioctl number TUNSETIFF."""
 _PACKETS_ONLY: Final = 0x0001 | 0x1000
-"""Flags IFF_TUN and IFF_NO_PI: IP packets, with nothing before them."""
+"""The flags IFF_TUN and IFF_NO_PI, which select plain IP packets without an extra header."""
 _UP: Final = 0x1
 _LARGEST: Final = 65_535
-"""Bytes of the largest packet: a datagram is never cut into several."""
+"""The MTU in bytes. It is large enough that datagrams are never fragmented."""
 _UDP: Final = 17
-"""Number of the protocol in an IP packet."""
+"""The protocol number of UDP in an IP header."""
 
 
 class Namespace:
-    """A network of one host, whose packets are read from and written to `tunnel`."""
+    """The network namespace of one host. Its packets are read from and written to `tunnel`."""
 
     def __init__(self, address: str) -> None:
         home = os.open(_HERE, os.O_RDONLY)
@@ -59,7 +59,7 @@ class Namespace:
 
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
-        """Make sockets here, for as long as it lasts."""
+        """Enter the namespace, so that sockets created inside the context belong to it."""
         home = os.open(_HERE, os.O_RDONLY)
         try:
             _call(_LIBC.setns(self._itself, _CLONE_NEWNET))
@@ -71,7 +71,7 @@ class Namespace:
             os.close(home)
 
     def close(self) -> None:
-        """Let the kernel remove it, once its sockets are closed."""
+        """Release the namespace. The kernel removes it once its sockets are closed."""
         os.close(self.tunnel)
         os.close(self._itself)
 
@@ -83,7 +83,7 @@ def _call(result: int) -> None:
 
 
 def _tunnel(address: str) -> int:
-    """Descriptor of a new interface with this address in the namespace that was entered."""
+    """Create a TUN interface with this address in the current namespace. Return its descriptor."""
     tunnel = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
     try:
         fcntl.ioctl(tunnel, _MAKE_TUNNEL, struct.pack("16sH22x", b"way", _PACKETS_ONLY))
@@ -106,12 +106,13 @@ class ApartLoop(RealLoop):
     """An event loop whose sockets are in the namespaces of their hosts."""
 
     def new_socket(self, kind: socket.SocketKind, port: int) -> socket.socket:
-        """A socket of the host that the running code belongs to. OSError when its port is taken."""
+        """Return a socket in the current host's namespace. Raise OSError if the port is taken."""
         network = self._network
         assert isinstance(network, Switch)
         with network.namespace(network.resolve(None)).entered():
             made = super().new_socket(kind, port)
-        if kind is socket.SOCK_STREAM:  # who is cut off gives up after as long as in other worlds
+        # Time out a cut connection as quickly as the simulated network does.
+        if kind is socket.SOCK_STREAM:
             patience_ms = int(1000 * Stream.PATIENCE_S)
             made.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, patience_ms)
         return made
@@ -125,29 +126,30 @@ class ApartLoop(RealLoop):
 
 
 class Switch(Edge):
-    """All packets between hosts pass here, and meet what their link does."""
+    """Forwards all packets between hosts, and applies each link's delay, loss and cuts."""
 
     def __init__(self, loop: ApartLoop, chance: random.Random) -> None:
         super().__init__(loop, chance)
         self._hosts: dict[str, Namespace] = {}
 
     def namespace(self, address: str) -> Namespace:
-        """The network of the host that has an address."""
+        """Return the namespace of the host with this address, and create it on first use."""
         found = self._hosts.get(address)
         if found is None:
             found = self._hosts[address] = Namespace(address)
             assert isinstance(self.loop, ApartLoop)
-            nobody = contextvars.Context()  # the host may be dead when others send to it
+            # Use an empty context, because the reader must outlive the host's program.
+            nobody = contextvars.Context()
             nobody.run(self.loop.add_reader, found.tunnel, self._take, found.tunnel)
         return found
 
     def send(self, source: Address, target: Address, data: bytes) -> None:
-        """Send a datagram. OSError when the host itself cannot."""
+        """Send a datagram. Raise OSError if it is too large or the link rejects it."""
         self.begin(source, target, data)
         self._arrive(source, target, data)
 
     def _take(self, tunnel: int) -> None:
-        """Read the packets that a host has sent."""
+        """Read and forward the packets that a host has sent."""
         with contextlib.suppress(BlockingIOError):
             while True:
                 packet = os.read(tunnel, _LARGEST)
@@ -157,7 +159,10 @@ class Switch(Edge):
                         self._pass(delay_s, target, packet)
 
     def _fate(self, link: Link, packet: bytes) -> tuple[float, ...]:
-        """Seconds behind which a packet arrives, for each time that it does."""
+        """Return the delay in seconds for each copy of a packet that arrives.
+
+        A lost one has none.
+        """
         if packet[9] == _UDP:
             return self.arrivals(link)
         is_lost = link.is_cut or (link.loss and self._chance.random() < link.loss)
@@ -170,7 +175,8 @@ class Switch(Edge):
             self._give(target, packet)
 
     def _give(self, target: str, packet: bytes) -> None:
-        with contextlib.suppress(BlockingIOError):  # a queue that is full drops, as ever
+        # A full queue drops packets, as in a real network.
+        with contextlib.suppress(BlockingIOError):
             os.write(self._hosts[target].tunnel, packet)
 
     def close(self) -> None:
@@ -182,10 +188,13 @@ class Switch(Edge):
 
 
 class ApartWorld(RealWorld):
-    """Hosts in namespaces of their own, in real time. OSError where none can be made."""
+    """A `World` in real time in which each host has its own network namespace.
+
+    Creating it raises OSError if this process may not create namespaces.
+    """
 
     where = "between network namespaces"
-    """Place of its sockets, in words."""
+    """A phrase for messages that describes where the world's sockets are."""
 
     def _make(self, chance: random.Random) -> tuple[Lives, Network]:
         Namespace(f"{NETWORK}.254").close()
@@ -193,12 +202,12 @@ class ApartWorld(RealWorld):
         return loop, Switch(loop, chance)
 
     def new_address(self) -> str:
-        """An address that no other host of this world had."""
+        """Return an address that this world has not assigned before."""
         return f"{NETWORK}.{World.new_address(self).rpartition('.')[2]}"
 
 
 def real_world(seed: int = 0) -> RealWorld:
-    """A world on real sockets: in namespaces where this machine allows it, or else on loopback."""
+    """Return an `ApartWorld` if this machine allows namespaces, and otherwise a `RealWorld`."""
     try:
         return ApartWorld(seed)
     except OSError:

@@ -1,4 +1,4 @@
-"""A network in memory: links between hosts that delay, lose, double, cut and refuse."""
+"""An in-memory network whose links can delay, drop, duplicate, block and reject traffic."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
 from fuzzfarm.targets.toolkit.world.streams import Listener, Stream
 
 LOCAL: Final = frozenset({"", "localhost", "127.0.0.1", "0.0.0.0", "::", "::1"})
-"""Names by which a host calls itself."""
+"""The names and addresses by which a host refers to itself."""
 FIRST_PORT: Final = 40_000
-"""Port that a socket gets which asks for none."""
+"""The start of the port range for sockets that do not ask for a specific port."""
 
 
 class Network:
@@ -26,14 +26,14 @@ class Network:
     def __init__(self, loop: Lives, chance: random.Random) -> None:
         self.loop = loop
         self.usual = Link()
-        """The link between two hosts for which nothing else was said."""
+        """The default link, used between hosts whose link has not been changed."""
         self.most_bytes = 65_507
-        """Size of the largest datagram."""
+        """The maximum size of a datagram."""
         self.datagrams = 0
         self.sent_bytes = 0
-        """Datagrams that were sent so far, and bytes in them and in streams."""
+        """The bytes sent so far in datagrams and streams. `datagrams` counts the datagrams."""
         self.names: dict[str, str] = {}
-        """Name of a host → its address."""
+        """The address of each host, by name."""
         self._chance = chance
         self._links: dict[tuple[str, str], Link] = {}
         self._bound: dict[Address, Datagrams] = {}
@@ -41,15 +41,16 @@ class Network:
         self._ports = FIRST_PORT
 
     def link(self, source: str, target: str) -> Link:
-        """The link between two addresses, to be changed."""
+        """Return the link from `source` to `target`, for changing it independently of other
+        links."""
         return self._links.setdefault((source, target), copy.copy(self.usual))
 
     def way(self, source: str, target: str) -> Link:
-        """The link between two addresses as it is."""
+        """Return the current link from `source` to `target`, for reading. It may be `usual`."""
         return self._links.get((source, target), self.usual)
 
     def cut(self, sources: Iterable[str], targets: Iterable[str]) -> None:
-        """Let nothing through from the first addresses to the others; the way back stays open."""
+        """Drop all traffic from `sources` to `targets`. The opposite direction stays open."""
         targets = list(targets)
         for source in sources:
             for target in targets:
@@ -57,17 +58,17 @@ class Network:
                     self.link(source, target).is_cut = True
 
     def part(self, *groups: Iterable[str]) -> None:
-        """Let nothing through between groups of addresses."""
+        """Partition the network: drop all traffic between different groups of addresses."""
         sides = [list(group) for group in groups]
         for side in sides:
             self.cut(side, [address for other in sides if other is not side for address in other])
 
     def heal(self) -> None:
-        """Let all links be as usual."""
+        """Reset all links to the default link, `usual`."""
         self._links.clear()
 
     def resolve(self, name: str | bytes | None) -> str:
-        """The address of a host, which may be told by name. OSError when there is none."""
+        """Return the address for a host's name or address. Raise OSError if the host is unknown."""
         text = name.decode() if isinstance(name, bytes) else name or ""
         if text in LOCAL:
             return self._life().address
@@ -82,19 +83,19 @@ class Network:
     def bind(
         self, protocol: Any, local: tuple[str, int] | None, remote: tuple[str, int] | None
     ) -> Datagrams:
-        """A socket for datagrams. OSError when its port is taken."""
+        """Open a datagram socket. Raise OSError if the port is taken."""
         address = self._free(self._bound, 0 if local is None else local[1])
         peer = None if remote is None else (self.resolve(remote[0]), remote[1])
         made = self._bound[address] = Datagrams(self, protocol, address, peer)
         return made
 
     def send(self, source: Address, target: Address, data: bytes) -> None:
-        """Send a datagram. OSError when the host itself cannot."""
+        """Send a datagram. Raise OSError if it is too large or the link rejects it."""
         for delay_s in self.arrivals(self.begin(source, target, data)):
             self.loop.post(delay_s, self._arrive, source, target, data)
 
     def begin(self, source: Address, target: Address, data: bytes) -> Link:
-        """The link that a datagram takes. OSError when the host itself cannot send it."""
+        """Count an outgoing datagram and return its link. Raise OSError if it cannot be sent."""
         link = self._links.get((source[0], target[0]), self.usual)
         if len(data) > self.most_bytes:
             raise OSError(errno.EMSGSIZE, "Message too long")
@@ -105,7 +106,10 @@ class Network:
         return link
 
     def arrivals(self, link: Link) -> tuple[float, ...]:
-        """Seconds behind which the next datagram on a link arrives, for each time that it does."""
+        """Return the delay in seconds for each copy of the next datagram that arrives.
+
+        A lost datagram has no delay in the result, and a duplicated one has two.
+        """
         if link.is_cut:
             return ()
         if link.lose:
@@ -119,7 +123,7 @@ class Network:
         return (self._delay_s(link), 2 * self._delay_s(link))
 
     def _arrive(self, source: Address, target: Address, data: bytes) -> None:
-        """Whoever has the address by now gets it."""
+        """Deliver a datagram to the socket that is bound to `target` at the time of arrival."""
         found = self._bound.get(target)
         if found is not None:
             found.receive(data, source)
@@ -130,14 +134,14 @@ class Network:
     # Streams
 
     def listen(self, factory: Callable[[], Any], port: int) -> Listener:
-        """A server. OSError when its port is taken."""
+        """Start a server. Raise OSError if the port is taken."""
         address = self._free(self._listening, port)
         made = Listener(self.loop, factory, address, lambda: self._listening.pop(address, None))
         self._listening[address] = made
         return made
 
     async def links(self, source: str, target: str) -> tuple[Link, Link]:
-        """The links there and back, for a new connection. OSError when nothing gets through."""
+        """Return the links in both directions, or raise OSError if they block a new connection."""
         there, back = self.way(source, target), self.way(target, source)
         if there.refuses:
             raise OSError(errno.ENETUNREACH, "Network is unreachable")
@@ -147,7 +151,7 @@ class Network:
         return there, back
 
     async def connect(self, target: tuple[str, int]) -> Stream:
-        """A connection. OSError when nobody takes it, or nothing gets through."""
+        """Open a connection. Raise OSError if no server listens or the links are blocked."""
         address = (self.resolve(target[0]), target[1])
         source = (self._life().address, self._port())
         there, back = await self.links(source[0], address[0])
@@ -160,10 +164,10 @@ class Network:
         listener.take(far)
         return near
 
-    # Lives
+    # Clean-up
 
     def leave(self, life: Life) -> None:
-        """Close all sockets of a life that ended; its peers notice that connections are closed."""
+        """Close all sockets of a program that has ended. Its peers see their connections reset."""
         for address, datagrams in list(self._bound.items()):
             if datagrams.life is life:
                 del self._bound[address]
@@ -172,7 +176,7 @@ class Network:
                 listener.abandon()
 
     def unbind(self, address: Address) -> None:
-        """Let others have the port of a closed socket."""
+        """Release the port of a closed socket."""
         self._bound.pop(address, None)
 
     def _free(self, taken: dict[Address, Any], port: int) -> Address:
@@ -194,7 +198,7 @@ class Network:
 
 
 class Datagrams(asyncio.DatagramTransport):
-    """A socket for datagrams."""
+    """A simulated datagram socket."""
 
     def __init__(
         self, network: Network, protocol: Any, address: Address, peer: Address | None
@@ -209,7 +213,7 @@ class Datagrams(asyncio.DatagramTransport):
         self._closed = False
 
     def sendto(self, data: Any, addr: Any = None) -> None:
-        """Send a datagram; the protocol hears of it when the host cannot."""
+        """Send a datagram. If that fails, call the protocol's `error_received`."""
         if self._closed or (self.life is not None and self.life.is_dead):
             return
         try:
@@ -219,7 +223,7 @@ class Datagrams(asyncio.DatagramTransport):
             self._protocol.error_received(error)
 
     def receive(self, data: bytes, source: Address) -> None:
-        """Hand a datagram to the protocol, at once unless its host is paused."""
+        """Pass a datagram to the protocol, immediately unless its host is paused."""
         life = self.life
         if self._closed or (self._peer is not None and source != self._peer):
             return
@@ -229,11 +233,11 @@ class Datagrams(asyncio.DatagramTransport):
             return
         try:
             self._context.run(self._protocol.datagram_received, data, source)
-        except Exception as error:  # as for every callback, the loop is told
+        except Exception as error:  # report it to the loop, like an error in any other callback
             self._network.loop.call_exception_handler({"message": "a datagram", "exception": error})
 
     def close(self) -> None:
-        """Take nothing more."""
+        """Close the socket and release its port."""
         if not self._closed:
             self._closed = True
             self._network.unbind(self._address)
@@ -241,9 +245,9 @@ class Datagrams(asyncio.DatagramTransport):
             self._network.loop.call_soon(lost, None, context=self._context)
 
     def abort(self) -> None:
-        """Take nothing more."""
+        """Close the socket and release its port."""
         self.close()
 
     def is_closing(self) -> bool:
-        """Whether it takes nothing more."""
+        """Return whether the socket is closed."""
         return self._closed

@@ -1,8 +1,8 @@
-"""A server process of the farm's own: started on a free loopback port, watched, never left behind.
+"""Runs a server as a child process on a free loopback port, and makes sure that it is stopped.
 
-It belongs to the process group of whoever started it, which the supervisor ends as a whole, and it
-dies with that process whatever happens to the supervisor. What it prints stays in memory, so that a
-death can be told with its last words.
+The server joins the process group of its parent, which the supervisor ends as a whole. It also dies
+with its parent, whatever happens to the supervisor. Its output is kept in memory, so that a crash
+report can include the last lines.
 """
 
 from __future__ import annotations
@@ -24,31 +24,35 @@ from typing import Final
 from fuzzfarm.targets.support import descriptors
 
 START_S: Final = 20.0
-"""Wall seconds that a server has to answer for the first time: machines may be busy."""
+"""The wall-clock seconds that a server gets to become ready. This allows for a busy machine."""
 _LONGEST_TRY_S: Final = 2.0
 TRIES: Final = 5
-"""Ports that are tried: another process may take one before the server does."""
+"""The number of ports to try. Another process may take a free port before the server binds it."""
 STOP_S: Final = 2.0
 MEMORY_BYTES: Final = 8 << 30
-"""Address space of a server: right ones need far less, and reserve some at a client's word."""
+"""The address space limit of a server.
+
+Correct servers use far less, but may reserve memory for a size that a client announces.
+"""
 _PR_SET_PDEATHSIG: Final = 1
 _PF_EXITING: Final = 4
-"""Flag of a process that the kernel takes down."""
+"""The kernel's flag for a process that is exiting."""
 _LIBC: Final = ctypes.CDLL(None, use_errno=True)
 KILLED: Final = frozenset(
     -number for number in (signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 )
-"""Exit codes of a server that somebody else ended: a person, or the kernel for want of memory."""
+"""The exit codes of a server that was ended from outside, by a person or the out-of-memory
+killer."""
 Command = Callable[[int], Sequence[str]]
-"""Function from a port to the words of the command line that serves it."""
+"""A function that takes a port and returns the command line of a server for that port."""
 
 
 class StartError(RuntimeError):
-    """The error of a server that did not come up; its text has the last lines that it printed."""
+    """A server did not start. The message holds the last lines of its output."""
 
 
 def free_port() -> int:
-    """The number of a TCP port of 127.0.0.1 that nobody has just now."""
+    """Return a TCP port of 127.0.0.1 that is currently free."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
@@ -56,20 +60,23 @@ def free_port() -> int:
 
 
 def listens(port: int) -> bool:
-    """True when a port of 127.0.0.1 takes a connection; else OSError."""
+    """Return True if this port of 127.0.0.1 accepts a connection, and otherwise raise OSError."""
     with socket.create_connection(("127.0.0.1", port)):
         return True
 
 
 def allow_many_files() -> None:
-    """Let this process have thousands of connections; the usual limit is 1,024."""
+    """Raise this process's limit on open files from the usual 1,024 to 8,192, if allowed."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))
 
 
 def python_variables(path: Sequence[str] = ()) -> dict[str, str]:
-    """Environment variables with which a Python program finds what is in these folders, or else
-    what this process can import, and the compiled code that is kept for it."""
+    """Return environment variables that let a child Python process import from `path`.
+
+    `path` defaults to this process's `sys.path`. The child also shares this process's bytecode
+    cache.
+    """
     found = {"PYTHONPATH": os.pathsep.join(folder for folder in path or sys.path if folder)}
     if sys.pycache_prefix is not None and not sys.dont_write_bytecode:
         found |= {"PYTHONPYCACHEPREFIX": sys.pycache_prefix, "PYTHONDONTWRITEBYTECODE": ""}
@@ -77,7 +84,10 @@ def python_variables(path: Sequence[str] = ()) -> dict[str, str]:
 
 
 class ServerProcess:
-    """One running server. `answers(port)` says whether it is ready; OSError counts as not yet."""
+    """A running server process. Creating it waits until the server is ready, or raises StartError.
+
+    `answers(port)` returns whether the server is ready. An OSError from it means "not yet".
+    """
 
     def __init__(
         self,
@@ -96,7 +106,7 @@ class ServerProcess:
                 stderr=self._log_fd,
                 cwd="/",
                 env=None if environment is None else {**os.environ, **environment},
-                # Whoever starts a server has one thread: the engines fork, too.
+                # Callers are single-threaded, which the engines also need in order to fork.
                 preexec_fn=_prepare,  # noqa: PLW1509 - see above
             )
             self._stopping = weakref.finalize(self, _stop, self._process)
@@ -109,12 +119,12 @@ class ServerProcess:
 
     @property
     def pid(self) -> int:
-        """Id of the process."""
+        """The process ID of the server."""
         return self._process.pid
 
     @property
     def is_ending(self) -> bool:
-        """Whether it has ended, or is about to: its connections are closed before it is gone."""
+        """Whether the server has exited or is exiting. Its connections close before it is gone."""
         try:
             stat = pathlib.Path(f"/proc/{self.pid}/stat").read_text(encoding="utf-8")
         except OSError:
@@ -123,20 +133,22 @@ class ServerProcess:
         return fields[0] in "ZX" or bool(int(fields[6]) & _PF_EXITING)
 
     def ended(self, patience_s: float = 0.0) -> int | None:
-        """The exit code, negative for a signal; None when it still runs after so many seconds: one
-        that dies may write a long report first."""
+        """Return the exit code (negative for a signal), or None if the server is still running.
+
+        Wait up to `patience_s` seconds, because a crashing server may first write a long report.
+        """
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._process.wait(patience_s)
         return self._process.returncode
 
     def last_words(self, lines: int = 5) -> str:
-        """The last lines that it printed."""
+        """Return the last lines of the server's output."""
         size = os.fstat(self._log_fd).st_size
         text = os.pread(self._log_fd, 1 << 16, max(0, size - (1 << 16))).decode("utf-8", "replace")
         return "\n".join(line.strip() for line in text.splitlines()[-lines:])
 
     def stop(self) -> None:
-        """End it, by force if it does not go at once."""
+        """Terminate the server, and kill it if it has not exited after `STOP_S` seconds."""
         self._stopping()
 
     def _wait(self, answers: Callable[[int], bool]) -> bool:
@@ -157,7 +169,8 @@ class ServerProcess:
 def _stop(process: subprocess.Popen[bytes]) -> None:
     if process.poll() is not None:
         return
-    process.send_signal(signal.SIGCONT)  # one that was frozen hears nothing else
+    # A stopped process does not act on SIGTERM until it continues.
+    process.send_signal(signal.SIGCONT)
     process.terminate()
     try:
         process.wait(STOP_S)
@@ -167,8 +180,10 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
 
 
 def _prepare() -> None:
-    """In the new process: it dies with its parent, and has a limit of memory of its own, as that of
-    a worker is for code within the worker."""
+    """Make the new process die with its parent, and give it its own memory limit.
+
+    The inherited limit is meant only for code that runs inside the worker.
+    """
     _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
     _, hard = resource.getrlimit(resource.RLIMIT_AS)
     most = MEMORY_BYTES if hard == resource.RLIM_INFINITY else min(hard, MEMORY_BYTES)

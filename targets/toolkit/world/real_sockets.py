@@ -1,7 +1,7 @@
-"""The same world on real sockets: programs of this process, in real time, each at its own address.
+"""Runs the programs of a world in this process on real loopback sockets, in real time.
 
-Linux gives a machine all of 127.0.0.0/8, so each host has an address of its own on loopback. What a
-link does to datagrams is done where they are sent; a stream that exists outlives a cut.
+Linux routes all of 127.0.0.0/8 to loopback, so each host gets its own address. Link properties are
+applied to datagrams when they are sent. Cutting a link does not affect established streams.
 """
 
 from __future__ import annotations
@@ -23,11 +23,12 @@ from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
 from fuzzfarm.targets.toolkit.world.network import Datagrams, Network
 
 IDLE_S: Final = 0.001
-"""Wall seconds for which the loop rests when all that it has is for somebody who is paused."""
+"""The wall-clock seconds that the loop sleeps when all ready callbacks belong to paused
+programs."""
 
 
 class RealLoop(Lives, asyncio.SelectorEventLoop):
-    """An event loop with the operating system's sockets, and its time."""
+    """An event loop for a world that uses the operating system's sockets and clock."""
 
     _selector: selectors.BaseSelector
 
@@ -36,16 +37,16 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         self._owners: weakref.WeakKeyDictionary[socket.socket, Life | None] = (
             weakref.WeakKeyDictionary()
         )
-        """Open sockets, and whose they are."""
+        """The program that owns each open socket."""
         self._dropped: list[Any] = []
-        """Transports whose sockets were closed under them."""
+        """The transports whose sockets were closed directly, without their knowledge."""
 
     def post(self, delay_s: float, action: Callable[..., object], *arguments: Any) -> None:
-        """Call `action` so many seconds from now, whoever lives then."""
+        """Call `action` after `delay_s` seconds, even if the calling program has ended by then."""
         self.call_later(delay_s, action, *arguments, context=contextvars.Context())
 
     def _run_once(self) -> None:
-        """Wait for sockets and timers, and run what is due."""
+        """Wait for sockets and timers, and run the callbacks that are due."""
         while self._scheduled and self._scheduled[0]._cancelled:
             self._take_due(self._scheduled[0]._when)
         wait_s = 0.0 if self._ready else None
@@ -58,14 +59,14 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
             time.sleep(IDLE_S)
 
     def end(self, life: Life) -> None:
-        """Close the sockets of a life."""
+        """Close the sockets of a program that has ended."""
         self._drop([sock for sock, owner in self._owners.items() if owner is life])
 
     def close(self) -> None:
         """Close the loop, and the sockets that are left."""
         self._drop(list(self._owners))
         for transport in self._dropped:
-            transport._sock = None  # or it complains when it goes
+            transport._sock = None  # otherwise its finalizer warns about an unclosed transport
         super().close()
 
     def _drop(self, sockets: list[socket.socket]) -> None:
@@ -90,7 +91,10 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         return serve(factory, sock, *rest, **terms)
 
     def new_socket(self, kind: socket.SocketKind, port: int) -> socket.socket:
-        """A socket of the host that the running code belongs to. OSError when its port is taken."""
+        """Return a socket bound to the current host's address.
+
+        Raise OSError if the port is taken.
+        """
         made = socket.socket(socket.AF_INET, kind)
         self._owners[made] = LIFE.get()
         made.setblocking(False)
@@ -110,7 +114,7 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         remote_addr: tuple[str, int] | None = None,
         **_terms: Any,
     ) -> tuple[asyncio.DatagramTransport, Any]:
-        """An endpoint of the host that the running code belongs to."""
+        """Open a datagram endpoint on the host that the running code belongs to."""
         protocol, network = protocol_factory(), self._network
         assert isinstance(network, Edge)
         outside = network.bind(protocol, local_addr, remote_addr)
@@ -128,14 +132,14 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         port: int | None = None,
         **terms: Any,
     ) -> asyncio.Server:
-        """A server of the host that the running code belongs to."""
+        """Start a server on the host that the running code belongs to."""
         sock = self.new_socket(socket.SOCK_STREAM, port or 0)
         return await super().create_server(protocol_factory, sock=sock, **terms)
 
     async def create_connection(
         self, protocol_factory: Any, host: Any = None, port: Any = None, **terms: Any
     ) -> tuple[Any, Any]:
-        """A connection from the own address to another one. OSError where nothing gets through."""
+        """Connect from the current host to a server. Raise OSError if it cannot be reached."""
         network = self._network
         target = network.resolve(host)
         await network.links(network.resolve(None), target)
@@ -149,50 +153,51 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
 
 
 class _Inlet(asyncio.DatagramProtocol):
-    """Takes what comes from outside."""
+    """Forwards datagrams from a real socket to the world's datagram transport."""
 
     def __init__(self, outside: Datagrams) -> None:
         self._outside = outside
 
     def datagram_received(self, data: bytes, addr: Any) -> None:
-        """Hand it over."""
+        """Forward one datagram."""
         self._outside.receive(data, addr)
 
 
 class Edge(Network):
-    """Links that end at real sockets."""
+    """A `Network` that applies link properties to datagrams and then sends them on real sockets."""
 
     def __init__(self, loop: Lives, chance: random.Random) -> None:
         super().__init__(loop, chance)
         self.sockets: dict[Address, Any] = {}
-        """Address of an endpoint → its real transport."""
+        """The real transport of each datagram endpoint, by address."""
         self.usual.delay_s = 0.0
 
     def unbind(self, address: Address) -> None:
-        """Close the real socket as well."""
+        """Release the port, and close the real socket."""
         super().unbind(address)
         if (real := self.sockets.pop(address, None)) is not None:
             real.close()
 
     def _arrive(self, source: Address, target: Address, data: bytes) -> None:
         real = self.sockets.get(source)
-        if real is None or real.is_closing():  # its sender is gone, the datagram is not
+        # The sender has closed, but its datagram is still in flight.
+        if real is None or real.is_closing():
             super()._arrive(source, target, data)
         else:
             real.sendto(data, target)
 
 
 class RealWorld(World):
-    """Hosts on loopback, in real time."""
+    """A `World` in real time in which each host has its own loopback address."""
 
     where = "on loopback"
-    """Place of its sockets, in words."""
+    """A phrase for messages that describes where the world's sockets are."""
 
     def _make(self, chance: random.Random) -> tuple[Lives, Network]:
         loop = RealLoop()
         return loop, Edge(loop, chance)
 
     def new_address(self) -> str:
-        """An address of this machine that no other process uses for a world."""
+        """Return a new loopback address. It includes the process ID, to avoid other worlds."""
         number, pid = int(super().new_address().rpartition(".")[2]), os.getpid()
         return f"127.{64 + (pid >> 8) % 64}.{pid % 256}.{number}"

@@ -1,4 +1,4 @@
-"""Connections in memory: bytes arrive in order, late or never, and an end arrives like them."""
+"""Simulated TCP connections. Bytes and the end of a stream arrive in order, late, or never."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ class Stream(Connection):
     """One end of a connection."""
 
     PATIENCE_S: Final = 10.0
-    """Virtual seconds without a way after which a connection is given up."""
+    """The virtual seconds after which a connection over a blocked link times out."""
     AGAIN_S: Final = 0.2
-    """Virtual seconds between two attempts to get through."""
+    """The virtual seconds between two attempts to deliver over a blocked link."""
 
     peer: Stream
 
@@ -43,12 +43,15 @@ class Stream(Connection):
         self._protocol: Any = None
         self._context = contextvars.copy_context()
         self._way: collections.deque[tuple[float, bytes | None]] = collections.deque()
-        """Parts under way to the peer: when they arrive, in seconds, and bytes; None is the end."""
+        """The chunks in flight to the peer, each with its arrival time.
+
+        None marks the end of the stream.
+        """
         self._moves = False
         self._stuck_s: float | None = None
-        """Time since when nothing gets through."""
+        """The time at which delivery became blocked, or None if it is not blocked."""
         self._arrived: collections.deque[bytes | None] = collections.deque()
-        """Parts that have arrived, and that the protocol does not take yet."""
+        """The chunks that have arrived but have not been passed to the protocol yet."""
         self._is_held = False
         self._closing = False
         self._ended = False
@@ -56,72 +59,72 @@ class Stream(Connection):
             self._context.run(LIFE.set, self.life)
 
     def begin(self, protocol: Any) -> None:
-        """Connect the protocol."""
+        """Attach the protocol and start delivering data to it."""
         self._protocol = protocol
         self._tell(protocol.connection_made, self)
         self._hand_over()
 
     def write(self, data: Any) -> None:
-        """Send bytes; once it is closed, nothing."""
+        """Send `data`. Do nothing if the connection is closed."""
         if data and not self._closing:
             self._send(bytes(data))
 
     def write_eof(self) -> None:
-        """Send nothing more; the other direction stays open."""
+        """Close the sending side. The other direction stays open."""
         if not self._closing:
             self._send(None)
 
     def can_write_eof(self) -> bool:
-        """Always."""
+        """Return True, because the sending side can be closed separately."""
         return True
 
     def close(self) -> None:
-        """End the connection behind what was written."""
+        """Close the connection. Data that was already written is still delivered."""
         if not self._closing:
             self._send(None)
             self._closing = True
             self._network.loop.call_soon(self.lose, None, context=self._context)
 
     def abort(self) -> None:
-        """End the connection at once; the peer gets an error."""
+        """Close the connection immediately. The peer gets a ConnectionResetError."""
         self._closing = True
         self.lose(None)
         self.peer.lose(ConnectionResetError(errno.ECONNRESET, "Connection reset by peer"))
 
     def is_closing(self) -> bool:
-        """Whether it was closed, or its program is gone."""
+        """Return whether the connection was closed or its program was killed."""
         return self._closing or (self.life is not None and self.life.is_dead)
 
     def pause_reading(self) -> None:
-        """Let what arrives wait."""
+        """Buffer incoming data instead of passing it to the protocol."""
         self._is_held = True
 
     def resume_reading(self) -> None:
-        """Take what has arrived."""
+        """Pass buffered and future data to the protocol again."""
         self._is_held = False
         self._network.loop.call_soon(self._hand_over, context=self._context)
 
     def is_reading(self) -> bool:
-        """Whether what arrives is taken."""
+        """Return whether incoming data is passed to the protocol."""
         return not self._is_held and not self._closing
 
     def set_protocol(self, protocol: asyncio.BaseProtocol) -> None:
-        """Let another protocol go on."""
+        """Deliver all further data to `protocol`."""
         self._protocol = protocol
 
     def get_protocol(self) -> Any:
-        """The protocol that takes what arrives."""
+        """Return the protocol that receives the data."""
         return self._protocol
 
     def get_write_buffer_size(self) -> int:
-        """0: the network takes everything at once."""
+        """Return 0, because the network accepts all data immediately."""
         return 0
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Nothing is buffered, so nothing is limited."""
+        """Ignore the limits, because writes are not buffered."""
 
     def lose(self, error: Exception | None) -> None:
-        """Tell the protocol that the connection is over."""
+        """Mark the connection as ended, and call the protocol's `connection_lost` once."""
         if not self._ended:
             self._ended = self._closing = True
             if self._protocol is not None and not (self.life and self.life.is_dead):
@@ -138,7 +141,10 @@ class Stream(Connection):
             network.loop.post(link.delay_s, self._move)
 
     def _move(self) -> None:
-        """Bring what is due to the peer, in order."""
+        """Deliver the chunks that are due to the peer, in order.
+
+        Retry while the link is blocked.
+        """
         loop, link = self._network.loop, self._network.way(*self._ends)
         while self._way and self._way[0][0] <= loop.time():
             if link.is_cut or link.refuses:
@@ -157,7 +163,7 @@ class Stream(Connection):
             self._moves = False
 
     def arrive(self, data: bytes | None) -> None:
-        """Take bytes, or the end, that got here."""
+        """Receive a chunk from the peer. None marks the end of the stream."""
         if self.life is not None and self.life.is_dead:
             self.peer.lose(ConnectionResetError(errno.ECONNRESET, "Connection reset by peer"))
             return
@@ -168,7 +174,8 @@ class Stream(Connection):
             self._hand_over()
 
     def _tell(self, action: Callable[..., Any], *arguments: object) -> Any:
-        """Call the protocol as its host; it may be told something while it is being called."""
+        """Call a protocol method in its host's context, which is copied to allow reentrant
+        calls."""
         return self._context.copy().run(action, *arguments)
 
     def _hand_over(self) -> None:
@@ -179,12 +186,12 @@ class Stream(Connection):
                     self._tell(self._protocol.data_received, data)
                 elif not self._tell(self._protocol.eof_received):
                     self.close()
-            except Exception as error:  # as for every callback, the loop is told
+            except Exception as error:  # report it to the loop, like an error in any other callback
                 self._network.loop.call_exception_handler({"message": "bytes", "exception": error})
 
 
 class Listener(asyncio.AbstractServer):
-    """A server that takes connections."""
+    """A simulated server that accepts connections."""
 
     def __init__(
         self,
@@ -204,45 +211,45 @@ class Listener(asyncio.AbstractServer):
 
     @property
     def sockets(self) -> tuple[Any, ...]:
-        """None: what is asked of them is in `address`."""
+        """An empty tuple, because there are no real sockets. Use `address` instead."""
         return ()
 
     def take(self, stream: Stream) -> None:
-        """Serve another connection."""
+        """Accept a connection, and create a protocol for it."""
         self._streams = [known for known in self._streams if not known.is_closing()]
         self._streams.append(stream)
         self._context.copy().run(lambda: stream.begin(self._factory()))
 
     def close(self) -> None:
-        """Take no more connections; those that are there go on."""
+        """Stop accepting connections. Existing connections stay open."""
         self._forget()
         if not self._over.done():
             self._over.set_result(None)
 
     def abandon(self) -> None:
-        """Close all connections, as the system does when a process is gone."""
+        """Stop listening and reset all connections, as the kernel does when a process dies."""
         self._forget()
         for stream in self._streams:
             stream.peer.lose(ConnectionResetError(errno.ECONNRESET, "Connection reset by peer"))
 
     def get_loop(self) -> asyncio.AbstractEventLoop:
-        """The loop of the world."""
+        """Return the event loop of the world."""
         return self._loop
 
     def is_serving(self) -> bool:
-        """Whether it takes connections."""
+        """Return whether the server accepts connections."""
         return not self._over.done()
 
     async def start_serving(self) -> None:
-        """Nothing: it takes connections from the start."""
+        """Do nothing, because the server accepts connections from the start."""
 
     async def serve_forever(self) -> None:
-        """Wait until it is closed."""
+        """Wait until the server is closed, and close it if this call is cancelled."""
         try:
             await self._over
         finally:
             self.close()
 
     async def wait_closed(self) -> None:
-        """Wait until it is closed."""
+        """Wait until the server is closed."""
         await self._over

@@ -1,4 +1,4 @@
-"""Work of several threads that begin together."""
+"""Runs a function in several threads that start at the same moment."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from collections.abc import Callable
 
 
 def at_once(count: int, work: Callable[[int], None]) -> None:
-    """Have `work` done for each number below `count`, all at the same time; what the first one
-    raises is raised here, once all have ended."""
+    """Call `work(number)` concurrently for each number below `count`, and wait for all calls.
+
+    Then re-raise the first exception that a call raised, if any.
+    """
     trouble: list[Exception] = []
     begin = threading.Barrier(count)
 
@@ -16,7 +18,7 @@ def at_once(count: int, work: Callable[[int], None]) -> None:
         begin.wait()
         try:
             work(number)
-        except Exception as error:  # raised below: a thread's own would only be printed
+        except Exception as error:  # re-raised below; left to the thread, it would only be printed
             trouble.append(error)
 
     threads = [threading.Thread(target=run, args=(one,), daemon=True) for one in range(count)]
