@@ -6,14 +6,14 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.canary.reference:Canary",
-            summary="dies of EX (exception), HA (hang) and ME (memory)",
+            summary="fails on the prefixes EX (exception), HA (hang) and ME (out of memory)",
             instrument=("fuzzfarm.targets.canary.reference",),
         ),
     },
     checks={
         "sing": Fuzz(
             check="fuzzfarm.targets.canary.sing:check",
-            summary="any input is sung to its end",
+            summary="the subject returns the length of every input",
             max_size_bytes=64,
             timeout_s=0.2,
             memory_mib=64,

@@ -8,5 +8,11 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 def check(data: bytes, subject: Canary) -> None:
     """Raise Violation unless the canary returns the length of the input."""
-    if subject.sing(data) != len(data):
-        raise Violation("sing: notes lost")
+    length = subject.sing(data)
+    if length != len(data):
+        raise Violation(
+            "sing: the subject returns the wrong length",
+            key="sing: notes lost",
+            expected=len(data),
+            actual=length,
+        )

@@ -59,13 +59,13 @@ class Attached:
         found = os.environ.get(self.password)
         if found is None and not _VARIABLE.fullmatch(self.password):
             raise FarmError(
-                f"server {self.name}: `password` names no variable that is set: "
+                f"server {self.name}: `password` is not the name of a variable that is set: "
                 "put the password into an environment variable, and write its name there"
             )
         if found is None:
             raise FarmError(
-                f"server {self.name} wants the password in the variable {self.password}, "
-                "which is not set"
+                f"server {self.name}: the environment variable {self.password} is not set: "
+                "set it to the server's password"
             )
         return found
 
@@ -126,5 +126,8 @@ def _entry(file: pathlib.Path, name: str, told: Any) -> Attached:
         raise FarmError(f"{where}: password must be the name of an environment variable, in quotes")
     entry = read(Attached, told, where, name=name)
     if not entry.target or not entry.address:
-        raise FarmError(f'{where}: write target = "kv" and address = "127.0.0.1:6379"')
+        raise FarmError(
+            f"{where} needs a target and an address: "
+            'write, for example, target = "kv" and address = "127.0.0.1:6379"'
+        )
     return entry

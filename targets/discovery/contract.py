@@ -72,13 +72,13 @@ def problems(found: Found) -> list[str]:
 def _of_names(found: Found) -> Iterator[str]:
     for name in (found.name, *found.target.checks, *found.target.subjects, *found.target.faults):
         if registry.NAME.fullmatch(name) is None:
-            yield f"{found.name}: the name {name!r} is not a letter and then a-z, 0-9, _ or -"
+            yield f"{found.name}: the name {name!r} must start with a-z and contain only a-z0-9_-"
     if not found.summary:
-        yield f"{found.module}: has no docstring; its first line is what 'fuzz list' shows"
+        yield f"{found.module}: has no docstring: add one, because 'fuzz list' shows its first line"
     for kind in (found.target.checks, found.target.subjects, found.target.faults):
         for name, thing in kind.items():
             if not thing.summary.strip() or "\n" in thing.summary:
-                yield f"{found.name}: the summary of {name!r} is not one line"
+                yield f"{found.name}: the summary of {name!r} must be one non-empty line"
 
 
 def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
@@ -95,7 +95,7 @@ def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
                 for text in pinned:
                     requirements.read(text)
             if subject.pins and subject.package is None:
-                yield f"{found.name}@{name}: has pins but no package"
+                yield f"{found.name}@{name}: has pins but no package: set its `package`"
             if requirements.check_requirements(subject) or subject.argument:
                 continue
             make = registry.adapter(found, name)
@@ -203,7 +203,7 @@ def _of_choices(
     limit_s = ENDLESS * check.timeout_s
     if cpu_time.exceeds(lambda _: ended.append(_called(what, test)), b"", limit_s) and not ended:
         if default:
-            yield f"{what} has no end after {limit_s:g} s of CPU time"
+            yield f"{what} did not finish within {limit_s:g} s of CPU time"
         return  # in any other subject, a hang is a bug for fuzzing to find
     for problem, error, _ in ended:
         if error is not None and (default or _is_misfit(error, found)):
@@ -279,7 +279,7 @@ def _of_dialogs(found: Found, check: Wire, inputs: Inputs, where: str) -> Iterat
         try:
             dialogs.read(path.read_bytes())
         except ValueError as error:
-            yield f"{where}: seed {path.name} is no dialog: {error}"
+            yield f"{where}: seed {path.name} is not a message sequence: {error}"
     if requirements.is_met(BOOFUZZ):
         source = Source(check.graph, 1, check.max_size_bytes)
         try:
@@ -298,14 +298,14 @@ def _of_tokens(where: str, tokens: Callable[[bytes], Any], samples: list[bytes])
         if error is not None:
             yield problem
         elif b"".join(pieces) != data:
-            yield f"{what} do not join to it"
+            yield f"{what} do not concatenate to that input"
 
 
 def _of_faults(found: Found) -> Iterator[str]:
     for name, fault in found.target.faults.items():
         for check in fault.checks or ():
             if check not in found.target.checks:
-                yield f"{found.name}: fault {name!r} names the check {check!r}, which is not there"
+                yield f"{found.name}: fault {name!r} names the unknown check {check!r}"
 
 
 def _of_dictionary(found: Found, inputs: Inputs, where: str) -> Iterator[str]:
@@ -337,10 +337,10 @@ def _of_mutate(
             yield f"{what} returns a {type(results[0]).__name__}, not bytes"
             return
         if len(results[0]) > max_size:
-            yield f"{what} returns {len(results[0])} bytes"
+            yield f"{what} returns {len(results[0])} bytes, which is over the size limit"
             return
         if results[0] != results[1]:
-            yield f"{what} differs when repeated: use only the random numbers that it is given"
+            yield f"{what} is not deterministic: use only the random generator that it receives"
             return
 
 

@@ -48,7 +48,7 @@ def parse(text: str) -> Pattern:
         raise _malformed(text, f"nothing follows {':' if colon and not check else '@'!r}")
     for part in (target, check):
         if part and _PART.fullmatch(part) is None:
-            raise _malformed(text, f"{part!r} is no name or glob")
+            raise _malformed(text, f"{part!r} is not a name or a glob")
     if not at:
         return Pattern(text, target, check or None)
     if "://" in right:
@@ -57,9 +57,9 @@ def parse(text: str) -> Pattern:
     subject, pin, version = right.partition("==")
     subject, plus, fault = subject.partition("+")
     if plus and (pin or _PART.fullmatch(fault) is None):
-        raise _malformed(text, "a fault is planted in a reference: +NAME, and no version")
+        raise _malformed(text, "an injected bug is written +NAME and cannot have a version")
     if not (plus and not subject) and _PART.fullmatch(subject) is None:
-        raise _malformed(text, f"{subject!r} is no subject (a pin is exact: ==VERSION)")
+        raise _malformed(text, f"{subject!r} is not a subject name (only ==VERSION may follow one)")
     pinned = _version(text, version) if pin else None
     return Pattern(text, target, check or None, subject or None, pinned, fault)
 
@@ -71,7 +71,10 @@ def with_fault(text: str, fault: str) -> str:
     """
     pattern = parse(text)
     if pattern.fault or pattern.argument or pattern.version:
-        raise FarmError(f"--fault {fault} is for a reference subject: {text!r} selects another")
+        raise FarmError(
+            f"--fault {fault} is for a reference subject, but {text!r} already has a version, "
+            "an argument or an injected bug: remove that part"
+        )
     return f"{text}+{fault}" if "@" in text else f"{text}@+{fault}"
 
 
@@ -102,7 +105,7 @@ def _version(text: str, version: str) -> str:
     try:
         return str(Version(version))
     except InvalidVersion:
-        raise _malformed(text, f"{version!r} is no version (a pin is exact: ==1.2.3)") from None
+        raise _malformed(text, f"{version!r} is not an exact version such as 1.2.3") from None
 
 
 def _argument(text: str, made: Spelled) -> str:
@@ -126,7 +129,9 @@ def _address(text: str, url: str) -> str:
     except ValueError:
         loopback = False
     if not loopback:
-        raise FarmError(f"{text!r}: the farm attacks only this machine, not {host}: {example}")
+        raise FarmError(
+            f"{text!r}: the farm tests only servers on this machine, not {host}: {example}"
+        )
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 

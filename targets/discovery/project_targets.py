@@ -41,7 +41,7 @@ def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
         return tuple(sorted(_named(here, path) for path in _tests(file.parent)))
     if not isinstance(named, list) or not all(isinstance(text, str) and text for text in named):
         raise FarmError(
-            f'{file}: tool.fuzzfarm.tests must be a list of what pytest takes: ["tests/test_x.py"]'
+            f'{file}: tool.fuzzfarm.tests must be a list of test paths, such as ["tests/test_x.py"]'
         )
     return tuple(_named(here, file.parent / text) for text in named)
 

@@ -129,7 +129,7 @@ def _open_all(
         if other.module != item.module:
             line = (
                 f"two targets are called {item.name!r}: {other.module} ({other.folder}) "
-                f"and {item.module} ({item.folder}): rename the folder of one"
+                f"and {item.module} ({item.folder}): rename one of the folders"
             )
             broken.append(Broken(item.name, FarmError(line)))
 
@@ -185,7 +185,7 @@ def _of_project(start: pathlib.Path) -> Iterator[_Place | Broken]:
         return
     file, table = project
     for key in sorted(table.keys() - SETTINGS):
-        line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: there are {', '.join(SETTINGS)}"
+        line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: use {', '.join(SETTINGS)}"
         yield Broken("pyproject.toml", FarmError(line))
     names = table.get("targets", [])
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
@@ -222,7 +222,7 @@ def _of_package(
     for name in below:
         yield f"{module}.{name}", roots
     if not below:
-        line = f"{module} ({package.__file__}) defines no TARGET and holds no package that does"
+        line = f"{module} ({package.__file__}) defines no TARGET, and neither does a subpackage"
         yield Broken(short, FarmError(f"{line}: add one with 'fuzz new NAME'"))
 
 
@@ -302,14 +302,21 @@ def _check_shape(target: Target, where: str) -> None:
             raise FarmError(f"TARGET of {where} has no {plural}: give a mapping with at least one")
         for name, thing in things.items():
             if not isinstance(name, str) or NAME.fullmatch(name) is None:
-                raise FarmError(f"TARGET of {where}: {name!r} of its {plural}: name it a-z0-9_-")
+                raise FarmError(
+                    f"TARGET of {where}: the name {name!r} in its {plural} is invalid: "
+                    "start with a-z and use only a-z0-9_-"
+                )
             if not isinstance(thing, kind):
                 got = type(thing).__name__
-                raise FarmError(f"TARGET of {where}: {name!r} of its {plural} is a {got}")
+                raise FarmError(
+                    f"TARGET of {where}: {name!r} in its {plural} is a {got}: "
+                    f"make it a {kind.__name__}"
+                )
     for name, check in target.checks.items():
         unknown = [subject for subject in check.subjects or () if subject not in target.subjects]
         if unknown or check.subjects == ():
+            listed = f"the unknown subjects {unknown}" if unknown else "no subjects"
             raise FarmError(
-                f"TARGET of {where}: check {name!r} is for the subjects {unknown}, "
-                f"there are: {', '.join(target.subjects)}"
+                f"TARGET of {where}: check {name!r} lists {listed}: "
+                f"choose from {', '.join(target.subjects)}"
             )

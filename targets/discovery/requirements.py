@@ -76,7 +76,7 @@ def read(requirement: str) -> Requirement:
             f"malformed requirement {requirement!r}: {reason}: write e.g. 'hiredis<3'"
         ) from error
     if wanted.url is not None:
-        raise FarmError(f"requirement {requirement!r} is an address: name a version instead")
+        raise FarmError(f"requirement {requirement!r} is a URL or path: name a version instead")
     return wanted
 
 

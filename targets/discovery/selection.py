@@ -59,7 +59,7 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
     if pattern.check is not None:
         names = {name for found in targets for name in found.target.checks}
         check_name = _cased(pattern.check, names)
-        _must_match(check_name, names, f"check of {_those(targets)}:")
+        _must_match(check_name, names, "check", of=_those(targets))
         pattern = dataclasses.replace(pattern, check=check_name)
     pattern = _of_server(pattern, targets)
     if pattern.argument:
@@ -70,11 +70,11 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         if not any(same_package(pattern.subject, package) for package in packages):
             names = {name for name, _ in subjects}
             subject = _cased(pattern.subject, names)
-            _must_match(subject, names, f"subject of {_those(targets)}:")
+            _must_match(subject, names, "subject", of=_those(targets))
             pattern = dataclasses.replace(pattern, subject=subject)
     for found in targets:
         if pattern.fault and pattern.fault not in found.target.faults:
-            _must_match(pattern.fault, set(found.target.faults), f"fault of {found.name}:", most=99)
+            _must_match(pattern.fault, set(found.target.faults), "fault", found.name, most=99)
     selected = [
         item
         for found in targets
@@ -84,13 +84,13 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
     ]
     if not selected:
         if too_old := _unsupported(pattern, targets):
-            raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin one that fits")
+            raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin such a version")
         if suites := _suites_of(pattern, targets):
             raise FarmError(
-                f"{pattern.text!r} selects only suites, and they run when named: {suites}"
+                f"{pattern.text!r} selects only suites, which run only when named in full: {suites}"
             )
         applies = "; ".join(
-            f"{found.name}:{name} is for {', '.join(applicable(found, check))}"
+            f"{found.name}:{name} applies only to {', '.join(applicable(found, check))}"
             for found in targets
             for name, check in found.target.checks.items()
             if pattern.check is None or fnmatch.fnmatchcase(name, pattern.check)
@@ -148,7 +148,9 @@ def _must_take(pattern: Pattern, targets: list[Found]) -> None:
         if item.argument
     }
     if not any(spelled(text).name == pattern.subject for text in known):
-        takes = f"takes {', '.join(sorted(known))}" if known else "takes nothing of this kind"
+        takes = (
+            f"takes {', '.join(sorted(known))}" if known else "takes no subject with an argument"
+        )
         raise FarmError(
             f"{pattern.text!r}: {_those(targets)} {takes}: select a subject: "
             f"{', '.join(name for found in targets for name in found.target.subjects)}"
@@ -283,23 +285,24 @@ def _has_versions(pattern: Pattern, found: Found, subject_name: str) -> bool:
     if pattern.subject is not None and is_glob(pattern.subject):
         return False
     raise FarmError(
-        f"{pattern.text!r}: subject {subject_name} of {found.name} comes from no package and has "
-        f"no versions: leave out =={pattern.version}"
+        f"{pattern.text!r}: subject {subject_name} of {found.name} is not from a package, so it "
+        f"has no versions: leave out =={pattern.version}"
     )
 
 
-def _must_match(glob: str, names: set[str], what: str, most: int = _LISTED) -> None:
+def _must_match(glob: str, names: set[str], what: str, of: str = "", most: int = _LISTED) -> None:
     if any(fnmatch.fnmatchcase(name, glob) for name in names):
         return
     near = difflib.get_close_matches(glob, sorted(names), n=3, cutoff=0.5)
     if near:
         hint = f"did you mean {' or '.join(near)}?"
     elif len(names) > most:
-        hint = f"there are {len(names)}."
+        hint = f"there are {len(names)} to choose from."
     else:
-        hint = f"there are: {', '.join(sorted(names))}." if names else "there are none."
+        hint = f"choose from {', '.join(sorted(names))}." if names else "there are none."
     shown = "" if most > _LISTED else " 'fuzz list' shows them all"
-    raise FarmError(f"unknown {what} {glob!r}: {hint}{shown}")
+    owner = f" of {of}" if of else ""
+    raise FarmError(f"unknown {what} {glob!r}{owner}: {hint}{shown}")
 
 
 def _those(targets: list[Found]) -> str:

@@ -6,14 +6,14 @@ TARGET = Target(
     subjects={
         "suite": Subject(
             adapter="fuzzfarm.targets.pytest.suite:suite",
-            summary="tests that pytest collects from a path, a test's id, and further options",
+            summary="the tests that pytest collects from a path or test ID, with its options",
             requires=("pytest>=7", "hypothesis>=6.140"),
             argument="PATH",
         ),
     },
     checks={
         "tests": Tests(
-            summary="each @given test and state machine holds, in turns, for all it can draw"
+            summary="every @given test and state machine passes for all generated test cases"
         ),
     },
 )

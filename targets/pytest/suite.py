@@ -123,12 +123,12 @@ class TestSuite:
             hint = "name a file with @given tests or a RuleBasedStateMachine"
             if self._watcher.deselected:
                 hint = (
-                    f"options leave out {self._watcher.deselected} (see -m and -k, also in addopts)"
+                    f"options deselect {self._watcher.deselected} (see -m and -k, also in addopts)"
                 )
             skipped = (f"{file} is skipped: {why}" for file, why in self._watcher.skipped.items())
             raise FarmError(
-                f"pytest {given}: no Hypothesis test among the {len(session.items)} that it "
-                f"collects: {self._first_broken() or next(skipped, hint)}"
+                f"pytest {given}: no Hypothesis test among the {len(session.items)} collected "
+                f"tests: {self._first_broken() or next(skipped, hint)}"
             )
 
     def _first_broken(self) -> str:
@@ -191,7 +191,9 @@ class TestSuite:
         behind = item.parent if after == test else self._items.get(after or "")
         if _is_expected_to_fail(item):
             self._tear_down(behind)
-            return Ended(reason="expected to fail: marked so", meant=True)
+            return Ended(
+                reason="expected to fail: marked with xfail or expectedFailure", meant=True
+            )
         unpatched.remember()
         self._watcher.begin(Calls(body, explicit, self.is_plain(test)))
         left: str | None = None
@@ -246,7 +248,7 @@ def suite(argument: str) -> TestSuite:
     try:
         import pytest  # noqa: F401 - only tests whether pytest is installed
     except ModuleNotFoundError as error:
-        raise MissingError("tests of pytest need pytest: pip install pytest") from error
+        raise MissingError("fuzzing a test suite needs pytest: pip install pytest") from error
     return TestSuite(shlex.split(argument))
 
 

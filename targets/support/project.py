@@ -31,7 +31,7 @@ def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | N
             status = file.stat()
             tool = _tools_of(file, (status.st_ino, status.st_mtime_ns, status.st_size))
         except (ValueError, OSError) as error:
-            raise FarmError(f"{file} cannot be read: {one_line(error)}: correct it") from error
+            raise FarmError(f"{file} cannot be read: {one_line(error)}: fix the file") from error
         table = tool.get("fuzzfarm") if isinstance(tool, dict) else None
         if isinstance(table, dict):
             return file, table

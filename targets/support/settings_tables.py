@@ -11,11 +11,11 @@ from fuzzfarm.targets.support.errors import FarmError
 
 T = TypeVar("T")
 _WORDS = {
-    str: "text",
+    str: "string",
     int: "number",
     float: "number",
-    bool: "word true or false",
-    tuple[str, ...]: "list of texts",
+    bool: "boolean (true or false)",
+    tuple[str, ...]: "list of non-empty strings",
     dict[str, Any]: "table",
     tuple[dict[str, Any], ...]: "list of tables",
 }
@@ -30,18 +30,20 @@ def read(kind: type[T], told: object, where: str, **known: object) -> T:
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
     if not isinstance(told, Mapping):
-        raise FarmError(f"{where} must be a table with {', '.join(hints)}")
+        raise FarmError(f"{where} must be a table with the keys {', '.join(hints)}")
     values: dict[str, Any] = dict(known)
     for key, value in told.items():
         if key not in hints:
-            raise FarmError(f"{where} has {key!r}; there are: {', '.join(hints)}")
+            raise FarmError(f"{where} has the unknown key {key!r}: use {', '.join(hints)}")
         found = _fitting(value, hints[key])
         if found is None:
-            raise FarmError(f"{where}: {key} = {value!r}: give a {_WORDS[hints[key]]}")
+            raise FarmError(
+                f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[key]]}"
+            )
         values[key] = found
     missing = [field.name for field in _needed(kind) if field.name not in values]
     if missing:
-        raise FarmError(f"{where} lacks {missing[0]}: give a {_WORDS[hints[missing[0]]]}")
+        raise FarmError(f"{where} lacks the key {missing[0]}: give a {_WORDS[hints[missing[0]]]}")
     return kind(**values)
 
 

@@ -42,7 +42,9 @@ def own_folder(prefix: str) -> pathlib.Path:
     try:
         folder, _ = _make(prefix, None)
     except OSError as error:
-        raise MissingError(f"no temporary folder: {error.strerror}; set TMPDIR") from error
+        raise MissingError(
+            f"cannot create a temporary folder: {error.strerror}; set TMPDIR to a writable folder"
+        ) from error
     atexit.register(_remove_own, folder, os.getpid())
     return folder
 

@@ -38,7 +38,7 @@ def text_of(data: bytes, errors: str = "strict", encoding: str = "") -> str:
         text = data.decode(encoding, errors)
     except UnicodeDecodeError as error:
         line = text_of(data[: error.start], "replace", encoding).count("\n") + 1
-        told = f"the byte 0x{data[error.start]:02x} is no {encoding.upper()}"
+        told = f"the byte 0x{data[error.start]:02x} is not valid {encoding.upper()}"
         raise ValueError(f"line {line}: {told}; save the file as UTF-8") from None
     return (
         text.removeprefix("\ufeff")

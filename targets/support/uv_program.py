@@ -16,4 +16,6 @@ def find_uv() -> str:
     except (ImportError, FileNotFoundError) as error:
         if (found := shutil.which("uv")) is not None:
             return found
-        raise MissingError("this needs uv: pip install uv") from error
+        raise MissingError(
+            "this command needs uv, which is not installed: pip install uv"
+        ) from error

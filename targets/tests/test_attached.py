@@ -27,7 +27,7 @@ def test_a_server_is_selected_by_its_name(project: pathlib.Path) -> None:
     entry = attached_servers.at("127.0.0.1:6400", "kv")
     assert entry is not None
     assert (entry.database, attached_servers.at("127.0.0.1:6400", "path")) == (3, None)
-    with pytest.raises(FarmError, match="NOT_SET_ANYWHERE, which is not set"):
+    with pytest.raises(FarmError, match="variable NOT_SET_ANYWHERE is not set"):
         entry.secret()
 
 
@@ -62,18 +62,27 @@ def test_a_password_written_in_place_of_its_variable_is_not_repeated(
 
 def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
     project.write_text(STAGING)
-    with pytest.raises(FarmError, match="unknown subject of path: 'staging'"):
+    with pytest.raises(FarmError, match="unknown subject 'staging' of path"):
         select(["path@staging"], discover())
 
 
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (STAGING + "datebase = 3\n", "has 'datebase'; there are: target, address, database"),
-        (STAGING + 'database = "3"\n', "database = '3': give a number"),
-        ('[tool.fuzzfarm.servers.staging]\ntarget = "kv"\n', 'write target = "kv" and address'),
+        (
+            STAGING + "datebase = 3\n",
+            "has the unknown key 'datebase': use target, address, database",
+        ),
+        (STAGING + 'database = "3"\n', "database = '3' has the wrong type: give a number"),
+        (
+            '[tool.fuzzfarm.servers.staging]\ntarget = "kv"\n',
+            'for example, target = "kv" and address',
+        ),
         ('[tool.fuzzfarm]\nservers = "x"\n', "must be a table"),
-        ('[tool.fuzzfarm.servers]\nstaging = "127.0.0.1:1"\n', "must be a table with target"),
+        (
+            '[tool.fuzzfarm.servers]\nstaging = "127.0.0.1:1"\n',
+            "must be a table with the keys target",
+        ),
     ],
 )
 def test_what_is_malformed_is_told(project: pathlib.Path, text: str, said: str) -> None:

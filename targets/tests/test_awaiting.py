@@ -163,7 +163,7 @@ class Yielding:
 )
 def test_a_generator_is_rejected(check: Callable[..., object]) -> None:
     """One that a plain function hides is rejected on its first call."""
-    with pytest.raises(FarmError, match=r"^mine:read gives a generator"):
+    with pytest.raises(FarmError, match=r"^mine:read returns a generator"):
         awaiting.checking(check, "mine:read")(b"", None)
 
 

@@ -120,12 +120,12 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
         ({"check": "builtins:len"}, "seed good raises TypeError"),
         ({"mutate": "sample_code:nothing"}, "has no 'nothing'"),
         ({"mutate": "sample_code:grows"}, "returns 2 bytes"),
-        ({"mutate": "sample_code:forgets"}, "differs when repeated"),
+        ({"mutate": "sample_code:forgets"}, "is not deterministic"),
         ({"mutate": "sample_code:text"}, "returns a str, not bytes"),
         ({"mutate": "sample_code:raises"}, "raises IndexError: 1"),
         ({"seeds": "nothing"}, "no seeds in"),
         ({"max_size_bytes": 3}, "seed good is larger than 3 bytes"),
-        ({"summary": ""}, "the summary of 'fussy' is not one line"),
+        ({"summary": ""}, "the summary of 'fussy' must be one non-empty line"),
     ],
 )
 def test_a_broken_promise_of_a_check_is_told(
@@ -158,7 +158,7 @@ def test_a_broken_promise_of_a_subject_is_told(
     assert "sample@mine" in told[0]
 
 
-@pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine has no end"])])
+@pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine did not finish"])])
 def test_a_property_without_end_ends(sample: Found, least: int, told: list[str]) -> None:
     """That of another subject than the default is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit import growth, notes, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 QUOTED = re.compile(rb'"(?:[^"]|\\.)*"')
@@ -268,3 +268,17 @@ def in_thread() -> list[BaseException]:
 def test_it_works_off_the_main_thread(in_thread: list[BaseException]) -> None:
     """There no run can be interrupted, but growth is seen."""
     assert len(in_thread) == 1
+
+
+def test_a_replay_notes_the_grown_input() -> None:
+    """The subject is slow on the grown input, which differs from the one that is stored."""
+    lines: list[str] = []
+    notes.record_with(lines.append)
+    try:
+        with pytest.raises(Violation, match="the input was grown by repeating"):
+            growth.require_linear("slow", match_twins, b"aab")
+    finally:
+        notes.record_with(None)
+    (line,) = lines
+    assert line.startswith("grown input: b'")
+    assert "a" * 20 in line

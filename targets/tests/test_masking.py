@@ -84,7 +84,7 @@ def test_settings_name_secrets_exceptions_and_server_passwords(
     ("table", "complaint"),
     [
         ('["A"]', "must be a table with mask, ignore"),
-        ('{masks = ["A"]}', "has 'masks'; there are: mask, ignore"),
+        ('{masks = ["A"]}', "has the unknown key 'masks': use mask, ignore"),
         ('{mask = "A"}', "mask must be a list of names"),
         (f'{{ignore = ["A={VALUE}"]}}', "ignore must be a list of names"),
         ('{mask = ["A"], ignore = ["A"]}', "A is in both"),

@@ -66,7 +66,7 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
     assert canary.corpus == folder.parent / "corpus" / "canary"
     assert canary.sys_path == ()
     assert canary.brings == ()
-    assert canary.summary.startswith("Fails on purpose")
+    assert canary.summary.startswith("A target that fails on purpose")
 
 
 def test_listing_imports_no_subject_and_no_engine() -> None:
@@ -211,7 +211,7 @@ def test_a_malformed_pyproject_is_told(tmp_path: pathlib.Path, text: str, said: 
         ("fuzzfarm", "other than fuzzfarm"),
         ("not-a-name", "cannot hold targets"),
         ("mine", "there is no module 'mine'"),
-        ("half", "defines no TARGET and holds no package"),
+        ("half", "defines no TARGET, and neither does a subpackage"),
         ("json", "is hidden by another one in"),
     ],
 )

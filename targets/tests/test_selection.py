@@ -105,14 +105,14 @@ def test_a_name_selects_itself() -> None:
         ("resp:", "nothing follows ':'"),
         ("resp:@hiredis", "nothing follows ':'"),
         ("resp@", "nothing follows '@'"),
-        ("resp:parse:x", "'parse:x' is no name"),
-        ("re sp", "'re sp' is no name"),
-        ("resp@a@b", "'a@b' is no subject"),
-        ("resp@==1", "'' is no subject"),
-        ("resp@redis-py>=5", "a pin is exact"),
+        ("resp:parse:x", "'parse:x' is not a name"),
+        ("re sp", "'re sp' is not a name"),
+        ("resp@a@b", "'a@b' is not a subject"),
+        ("resp@==1", "'' is not a subject"),
+        ("resp@redis-py>=5", "only ==VERSION may follow"),
         ("resp@redis-py==", "no version follows"),
-        ("resp@redis-py==5.*", "'5.*' is no version"),
-        ("resp@redis-py==new", "'new' is no version"),
+        ("resp@redis-py==5.*", "'5.*' is not an exact version"),
+        ("resp@redis-py==new", "'new' is not an exact version"),
     ],
 )
 def test_a_malformed_selection_is_told(text: str, said: str) -> None:
@@ -128,11 +128,11 @@ def test_a_malformed_selection_is_told(text: str, said: str) -> None:
     ("text", "said"),
     [
         ("rsep", "unknown target 'rsep': did you mean resp?"),
-        ("zzz", "there are: canary, cron, resp."),
+        ("zzz", "choose from canary, cron, resp."),
         ("z*", "unknown target 'z*'"),
-        ("resp:prase", "unknown check of resp: 'prase': did you mean parse?"),
-        ("resp@hirediss", "unknown subject of resp: 'hirediss': did you mean hiredis or"),
-        ("*:sing", "unknown check of resp, cron: 'sing'"),
+        ("resp:prase", "unknown check 'prase' of resp: did you mean parse?"),
+        ("resp@hirediss", "unknown subject 'hirediss' of resp: did you mean hiredis or"),
+        ("*:sing", "unknown check 'sing' of resp, cron"),
     ],
 )
 def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
@@ -149,8 +149,8 @@ def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
         ("bad:check", "bad is broken: mend it"),
         ("nothing", "broken: bad is broken: mend it"),
         ("can*", "fails on purpose: write its name out"),
-        ("resp@reference==1", "comes from no package and has no versions: leave out ==1"),
-        ("resp:encode@reference", "resp:encode is for redis-py, hiredis"),
+        ("resp@reference==1", "is not from a package, so it has no versions: leave out ==1"),
+        ("resp:encode@reference", "resp:encode applies only to redis-py, hiredis"),
     ],
 )
 def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
@@ -163,11 +163,11 @@ def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
 @pytest.mark.parametrize(
     ("address", "said"),
     [
-        ("tcp://127.0.0.1:6379", "takes nothing of this kind: select a subject"),
-        ("tcp://localhost:1", "takes nothing"),
-        ("tcp://[::1]:6379", "takes nothing"),
-        ("tcp://example.com:80", "only this machine, not example.com"),
-        ("tcp://10.0.0.1:80", "only this machine"),
+        ("tcp://127.0.0.1:6379", "takes no subject with an argument: select a subject"),
+        ("tcp://localhost:1", "takes no subject with an argument"),
+        ("tcp://[::1]:6379", "takes no subject with an argument"),
+        ("tcp://example.com:80", "only servers on this machine, not example.com"),
+        ("tcp://10.0.0.1:80", "only servers on this machine"),
         ("tcp://127.0.0.1", "malformed address"),
         ("tcp://127.0.0.1:99999", "malformed address"),
         ("tcp://me@127.0.0.1:80", "malformed address"),
@@ -237,7 +237,7 @@ def test_a_package_means_all_its_subjects() -> None:
 def test_a_version_that_no_subject_takes_is_said_with_those_that_fit() -> None:
     """The pin is the reason, so the message names what the subject needs."""
     with pytest.raises(
-        FarmError, match=r"werkzeug of path needs Werkzeug>=[\d.]+: pin one that fits$"
+        FarmError, match=r"werkzeug of path needs Werkzeug>=[\d.]+: pin such a version$"
     ):
         selection.select(["path@Werkzeug==0.9"], discover())
 
@@ -280,5 +280,5 @@ def test_suites_run_by_their_full_names_and_are_listed_by_any() -> None:
         assert "kv:stress@reference" not in [item.name for item in selection.select([text], known)]
         listed = [item.name for item in selection.select([text], known, suites=True)]
         assert "kv:stress@reference" in listed
-    with pytest.raises(FarmError, match="only suites, and they run when named: release:build"):
+    with pytest.raises(FarmError, match="suites, which run only when named in full: release:build"):
         selection.select(["release"], known)

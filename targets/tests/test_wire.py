@@ -13,11 +13,12 @@ import threading
 import pytest
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import notes, remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, read, write
-from fuzzfarm.targets.toolkit.wire.server import Server
+from fuzzfarm.targets.toolkit.wire.server import Server, loss
 from fuzzfarm.targets.toolkit.wire.source import Source
-from fuzzfarm.targets.toolkit.world.hang_detection import LOOK_S, Patience
+from fuzzfarm.targets.toolkit.world.hang_detection import HANGS, LOOK_S, SLEEPS, Patience
 
 GRAPHS = """
 import boofuzz
@@ -66,6 +67,15 @@ socketserver.TCPServer(address, socketserver.BaseRequestHandler).serve_forever()
 """
 
 
+SHOUTS = """
+import socketserver, sys
+class Handler(socketserver.StreamRequestHandler):
+    def handle(self):
+        self.wfile.write(self.rfile.read().upper())
+socketserver.ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+"""
+
+
 @pytest.fixture
 def graphs(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("boofuzz")
@@ -93,7 +103,7 @@ def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     assert any(one.connection == 2 for dialog in dialogs for one in dialog)
     assert any(one.direction == "close" for dialog in dialogs for one in dialog)
     assert any(dialog[-1].data == b"bye\n" for dialog in dialogs)
-    assert "callbacks of the graph left out" in remarks.told()
+    assert "graph callbacks ignored" in remarks.told()
     assert [path.name for path in tmp_path.iterdir() if path.suffix != ".py"] in (
         [],
         ["__pycache__"],
@@ -109,8 +119,8 @@ def test_a_circle_ends(graphs: None) -> None:
     [
         ("raises", "raises ValueError: no graph"),
         ("empty", "has no request at its root"),
-        ("fixed", "has no value that may change"),
-        ("odd", "cannot be written down: OSError: no bytes"),
+        ("fixed", "has no fuzzable value"),
+        ("odd", "cannot be rendered: OSError: no bytes"),
         ("gone", "has no 'gone'"),
     ],
 )
@@ -124,7 +134,7 @@ def test_the_end_of_boofuzz_is_told(graphs: None) -> None:
     dialogs = iter(source)
     next(dialogs)
     os.kill(source.pid, signal.SIGKILL)
-    with pytest.raises(FarmError, match="ended with exit code -9"):
+    with pytest.raises(FarmError, match="exited with code -9"):
         list(dialogs)
 
 
@@ -149,7 +159,7 @@ def test_a_dialog_goes_through_its_text() -> None:
     ],
 )
 def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
-    with pytest.raises(ValueError, match="line 2 is no message"):
+    with pytest.raises(ValueError, match="line 2 is not a message"):
         read(b'{"send": ""}\n' + line + b"\n")
 
 
@@ -178,6 +188,41 @@ def test_a_server_that_does_not_start_is_told() -> None:
     server.stop()
     codes.append("raise SystemExit('no room')")
     assert server.play(b'{"send": ""}') == []
-    assert "servers did not start again in time" in remarks.told()
-    with pytest.raises(MissingError, match="the server does not start: no room"):
+    assert "server restarts that failed or timed out" in remarks.told()
+    with pytest.raises(MissingError, match=r"the server did not start \(no room\)"):
         Server(lambda port: [sys.executable, "-c", codes[-1], str(port)]).play(b"")
+
+
+def test_a_replay_notes_what_each_client_sent_and_received() -> None:
+    server = Server(lambda port: [sys.executable, "-c", SHOUTS, str(port)])
+    lines: list[str] = []
+    notes.record_with(lines.append)
+    try:
+        server.play(b'{"send": "a"}\n{"send": "c", "connection": 2}\n{"send": "b"}\n')
+    finally:
+        notes.record_with(None)
+        server.stop()
+    assert lines == [
+        "client 1 sent: b'ab'",
+        "client 1 received: b'AB'",
+        "client 2 sent: b'c'",
+        "client 2 received: b'C'",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("state", "code", "key", "wording"),
+    [
+        ("", None, "hangs up on a client without a reason", "drops or rejects a connection"),
+        (SLEEPS, None, "sleeps over a request", "goes idle without replying"),
+        (HANGS, None, "hangs", "hangs"),
+        ("", 3, "died with exit code 3", "died with exit code 3"),
+    ],
+)
+def test_the_key_of_a_lost_server_is_independent_of_its_wording(
+    state: str, code: int | None, key: str, wording: str
+) -> None:
+    violation = loss(state, code, "")
+    assert isinstance(violation, Violation)
+    assert violation.oracle == f"wire: the server {key}"
+    assert violation.summary.startswith(f"wire: the server {wording}")

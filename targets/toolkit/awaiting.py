@@ -131,6 +131,6 @@ def _unless_generator(result: object, where: str) -> object:
 
 def _generator_error(where: str) -> FarmError:
     return FarmError(
-        f"{where} gives a generator, whose code would never run: remove the `yield`, or iterate "
+        f"{where} returns a generator, whose code would never run: remove the `yield`, or iterate "
         "over the generator in a plain or async function"
     )

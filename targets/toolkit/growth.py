@@ -27,6 +27,7 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit import cpu_time, resource
 from fuzzfarm.targets.toolkit.cpu_time import CAP_S, Run, exceeds, hottest, timed
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 TRIES: Final = 8
@@ -116,7 +117,9 @@ class Growth:
 
     def told(self) -> str:
         """Describe which bytes are repeated, and where, for the message of a violation."""
-        return f"repeated {self.left[:40]!r} {self.right[:40]!r} after {self.head[-40:]!r}"
+        parts = f"{self.left[:40]!r}" + (f" and {self.right[:40]!r}" if self.right else "")
+        where = f"after {self.head[-40:]!r}" if self.head else "at its start"
+        return f"the input was grown by repeating {parts} {where}"
 
     def key(self) -> int:
         """Return a hash that is equal for patterns that repeat similar bytes in a similar
@@ -186,9 +189,11 @@ def require_slope(
     with cpu_time.bare():
         steep = _steep(run, growth, limit_bytes, settled_s)
         if steep is not None:
-            place = hottest(run, growth.at(steep.size_bytes))
+            grown = growth.at(steep.size_bytes)
+            location = hottest(run, grown)
+            note("grown input", grown)
             raise Violation(
-                f"{oracle}: time grows faster than the input{place}",
+                f"{oracle}: time grows faster than the input{location}",
                 f"{steep.told()}; {growth.told()}",
             )
 
@@ -218,9 +223,11 @@ def _require_no_explosion(oracle: str, run: Run, growth: Growth) -> None:
         way = dataclasses.replace(growth, tail=tail)
         grown = way.at(way.start_bytes() + PROBE_BYTES)
         if _is_long(run, grown):
+            location = hottest(run, grown)
+            note("grown input", grown)
             raise Violation(
-                f"{oracle}: a short input takes long{hottest(run, grown)}",
-                f"{len(grown)} bytes take more than {BRIEF_S} s of CPU time: {way.told()}",
+                f"{oracle}: a short input takes long{location}",
+                f"{len(grown)} bytes take more than {BRIEF_S} s of CPU time; {way.told()}",
             )
 
 
@@ -322,7 +329,7 @@ class _Steep:
     def told(self) -> str:
         sizes = (self.size_bytes // 4, self.size_bytes // 2, self.size_bytes)
         pairs = zip(sizes, self.times_s, strict=True)
-        return ", ".join(f"{size} bytes {time_s * 1000:.1f} ms" for size, time_s in pairs)
+        return ", ".join(f"{size} bytes take {time_s * 1000:.1f} ms" for size, time_s in pairs)
 
 
 def _steep(run: Run, growth: Growth, limit_bytes: int, settled_s: float) -> _Steep | None:

@@ -33,7 +33,7 @@ def gone(server: str, cause: object, last_input: bytes | None = None) -> ServerG
     """Return the error for a lost server. `server` is a phrase like `the proxy at HOST:PORT`."""
     message = (
         f"{server} does not answer any more; start it again, and look for the cause in its log "
-        f"({str(cause) or 'it closes the connection'})"
+        f"({str(cause) or 'it closed the connection'})"
     )
     if last_input is not None:
         message += f"; the last input that this job sent was {shown(last_input)}"

@@ -105,4 +105,7 @@ class MemoryLoop(Loop):
     def idle(self) -> None:
         """Deliver the next event of the current connection. Raise Violation if there is none."""
         if self.current is None or not self.current.idle():
-            raise Violation("memory: waits for ever, as nothing more comes")
+            raise Violation(
+                "memory: the client waits forever although it has no open connection",
+                key="memory: waits for ever, as nothing more comes",
+            )

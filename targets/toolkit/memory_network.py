@@ -103,7 +103,11 @@ class Wire:
     def _try(self) -> None:
         self.tries += 1
         if self.tries > PATIENCE:
-            raise Violation("memory: goes on with a connection that is closed")
+            raise Violation(
+                "memory: the subject keeps using a closed connection",
+                f"it tried to read or write more than {PATIENCE} times",
+                key="memory: goes on with a connection that is closed",
+            )
 
 
 class MemorySocket:

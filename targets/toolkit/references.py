@@ -62,7 +62,7 @@ def import_module(module: str, what: str, reference: str = "") -> types.ModuleTy
 def _raised(what: str, module: str, error: BaseException) -> str:
     place = f" at {where}" if (where := _place(error)) else ""
     said = f"{type(error).__name__}: {one_line(error)}"
-    return f"{what}: importing {module} raises {said}{place}: correct it"
+    return f"{what}: importing {module} raises {said}{place}: fix that error"
 
 
 def _place(error: BaseException) -> str:

@@ -19,6 +19,8 @@ def read(data: bytes, known: Collection[str], largest: float = 100.0) -> tuple[s
     except ValueError:
         scale = 0.0
     if name not in known or not 0 < scale <= largest:
-        told = f"{', '.join(known)}; at most {largest:g}"
-        raise FarmError(f"{data[:40]!r}: write a scenario and its scale: {told}")
+        raise FarmError(
+            f"invalid input {data[:40]!r}: write a scenario ({', '.join(known)}), a space, and a "
+            f"scale above 0 and at most {largest:g}"
+        )
     return name, scale

@@ -51,7 +51,9 @@ def serve(reference: str, seed: int, most_bytes: int, out: BinaryIO) -> None:
         with mock.patch.object(resource, "setrlimit"):
             from fuzzfarm.targets.toolkit.wire.graphs import Walk
     except ModuleNotFoundError as error:
-        raise MissingError(f"checks of kind wire need {error.name}: {EXTRA}") from None
+        raise MissingError(
+            f"wire checks need {error.name}, which is not installed: {EXTRA}"
+        ) from None
     finally:
         for name in WEB:
             del sys.modules[name]

@@ -52,12 +52,12 @@ def read(data: bytes) -> Dialog:
             [(direction, text)] = record.items()
             message = Message(direction, text.encode("latin-1"), connection)
         except (AttributeError, TypeError, ValueError, RecursionError) as error:
-            raise ValueError(f"line {number} is no message: {error}") from error
+            raise ValueError(f"line {number} is not a message: {error}") from error
         if direction not in DIRECTIONS:
-            raise ValueError(f"line {number} is no message: write send, receive or close")
+            raise ValueError(f"line {number} is not a message: use the key send, receive or close")
         if type(connection) is not int or not 1 <= connection <= MOST_CONNECTIONS:
             raise ValueError(
-                f"line {number} is no message: a connection is a number from 1 to "
+                f"line {number} is not a message: the connection must be a number from 1 to "
                 f"{MOST_CONNECTIONS}"
             )
         messages.append(message)

@@ -87,8 +87,10 @@ class Walk:
             request.name: list(_elements(request)) for path in self._paths for request in path
         }
         if not any(self._elements.values()):
-            what = "no value that may change" if self._paths else "no request at its root"
-            raise FarmError(f"has {what}: session.connect(Request(…)) with a fuzzable primitive")
+            what = "no fuzzable value" if self._paths else "no request at its root"
+            raise FarmError(
+                f"has {what}: call session.connect with a request that has a fuzzable primitive"
+            )
 
     def __iter__(self) -> Iterator[list[bytes]]:
         """Yield message sequences.
@@ -106,7 +108,7 @@ class Walk:
                 failed += 1
                 if failed == number + 1 == GIVEN_UP:
                     raised = f"{type(error).__name__}: {one_line(error)}"
-                    raise FarmError(f"cannot be written down: {raised}") from error
+                    raise FarmError(f"has requests that cannot be rendered: {raised}") from error
                 continue
             if sum(map(len, messages)) <= self._most_bytes:
                 yield messages

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import (
@@ -26,6 +27,12 @@ DYING_S: Final = 10.0
 MOST_LINES: Final = 200
 """The number of lines of a server's log that a failure shows. Crash reports can be long."""
 _READ_BYTES: Final = 1 << 16
+_DROPS: Final = "hangs up on a client without a reason"
+_WORDING: Final = {
+    _DROPS: "drops or rejects a connection although it is still running",
+    SLEEPS: "goes idle without replying to a request",
+}
+"""The message for each phrase of a crash key that does not explain itself."""
 
 
 def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
@@ -39,9 +46,12 @@ def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
         what = "killed" if code in KILLED else f"died with exit code {code}"
     if what in ("killed", FROZEN):
         return disturbed(what)
-    violation = Violation(f"wire: the server {what or 'hangs up on a client without a reason'}")
+    what = what or _DROPS
+    violation = Violation(
+        f"wire: the server {_WORDING.get(what, what)}", key=f"wire: the server {what}"
+    )
     if said:
-        violation.add_note(f"Its last lines:\n{said}")
+        violation.add_note(f"The server's last output:\n{said}")
     return violation
 
 
@@ -52,9 +62,10 @@ def not_started(why: str, *, again: bool) -> MissingError | Undecided:
     machine may only have been busy for a moment.
     """
     if again:
-        reason = "the server did not start again after a failure: see whether it starts by hand"
-        return Undecided("servers did not start again in time", reason)
-    return MissingError(f"the server does not start: {why}")
+        reason = "the server did not restart after a failure: check that it starts by hand"
+        return Undecided("server restarts that failed or timed out", reason)
+    cause = " ".join(why.split())
+    return MissingError(f"the server did not start ({cause}): check that it starts by hand")
 
 
 class Client:
@@ -140,7 +151,7 @@ class Server:
         try:
             dialog = read(data)
         except ValueError as error:
-            raise FarmError(f"this is no dialog: {error}") from None
+            raise FarmError(f"the input is not a message sequence: {error}") from None
         try:
             process = self._running()
         except Undecided as nothing:
@@ -154,8 +165,10 @@ class Server:
         except OSError:  # the server has exited or accepts no connections
             what, code = "", process.ended(DYING_S)
         finally:
-            for client in clients:
+            for number, client in enumerate(clients, 1):
                 client.close()
+                note(f"client {number} sent", client.sent)
+                note(f"client {number} received", client.received)
         said = process.last_words(MOST_LINES)
         self.stop()
         lost = loss(what, code, said)

@@ -60,7 +60,7 @@ class Source:
                 yield dialog + b"\n"
         self._heed(rest)
         code = self._process.wait()
-        raise FarmError(f"boofuzz, which walks {self._graph}, ended with exit code {code}")
+        raise FarmError(f"the boofuzz process for graph {self._graph} exited with code {code}")
 
     def _head(self, pipe: int) -> tuple[bytes, bytes, bytes]:
         said = b""
@@ -75,7 +75,7 @@ class Source:
             kind = MissingError if record["exit_code"] == MissingError.exit_code else FarmError
             raise kind(record["refused"])
         for _ in range(record.get("callbacks", 0)):
-            remarks.remark("callbacks of the graph left out: no reply reaches them")
+            remarks.remark("graph callbacks ignored, because boofuzz never sees the replies")
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:

@@ -19,7 +19,7 @@ LOOK_S: Final = 0.05
 HANGS, SLEEPS, FROZEN = "hangs", "sleeps over a request", "frozen"
 """The states of a server that does not reply. They appear in messages and in crash IDs."""
 DISTURBED: Final = (
-    "another process killed or froze the servers: see whether the machine is out of memory"
+    "another process killed or froze the servers: check whether the machine is out of memory"
 )
 _TICKS: Final = os.sysconf("SC_CLK_TCK")
 
@@ -45,7 +45,7 @@ class Undecided(Exception):
 
 def disturbed(what: str) -> Undecided:
     """Return the error for a server that another process has `killed` or `frozen`."""
-    return Undecided(f"servers {what} by somebody else, and started again", DISTURBED)
+    return Undecided(f"restarts of a server that was {what} by another process", DISTURBED)
 
 
 class Patience:
