@@ -79,7 +79,7 @@ def entries(start: pathlib.Path | None = None) -> dict[str, Attached]:
     servers = table.get("servers", {})
     if not isinstance(servers, Mapping):
         raise FarmError(f"{file}: {TABLE} must be a table: write [{TABLE}.NAME]")
-    return {name: _entry(file, name, told) for name, told in servers.items()}
+    return {name: _entry(file, name, table_value) for name, table_value in servers.items()}
 
 
 def at(address: str, target: str) -> Attached | None:
@@ -120,11 +120,11 @@ def _local(address: str) -> tuple[str, str]:
     return "localhost" if host in ("127.0.0.1", "::1") else host, port
 
 
-def _entry(file: pathlib.Path, name: str, told: Any) -> Attached:
+def _entry(file: pathlib.Path, name: str, table_value: Any) -> Attached:
     where = f"{file}: [{TABLE}.{name}]"
-    if isinstance(told, Mapping) and not isinstance(told.get("password", ""), str):
+    if isinstance(table_value, Mapping) and not isinstance(table_value.get("password", ""), str):
         raise FarmError(f"{where}: password must be the name of an environment variable, in quotes")
-    entry = read(Attached, told, where, name=name)
+    entry = read(Attached, table_value, where, name=name)
     if not entry.target or not entry.address:
         raise FarmError(
             f"{where} needs a target and an address: "

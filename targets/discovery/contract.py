@@ -99,8 +99,8 @@ def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
             if requirements.check_requirements(subject) or subject.argument:
                 continue
             make = registry.adapter(found, name)
-        except (FarmError, InvalidSpecifier) as refused:
-            yield f"{found.name}@{name}: {refused}"
+        except (FarmError, InvalidSpecifier) as invalid:
+            yield f"{found.name}@{name}: {invalid}"
             continue
         problem, error, made = _called(f"{found.name}@{name}: adapter", _awaited(make))
         if error is None:
@@ -195,8 +195,8 @@ def _of_choices(
 
     try:
         test = seed(SEED)(hypothesis_tests.test_of(check, adapted, what, max_examples=EXAMPLES))
-    except FarmError as refused:
-        yield str(refused)
+    except FarmError as invalid:
+        yield str(invalid)
         return
     default = what.rpartition("@")[2] == next(iter(found.target.subjects))
     ended: list[tuple[str, BaseException | None, Any]] = []
@@ -269,8 +269,8 @@ def _of_inputs(found: Found, check: Fuzz, inputs: Inputs, where: str) -> Iterato
             yield from _of_tokens(where, references.load(inputs.tokens, where), samples)
         if inputs.strategy is not None:
             references.load(inputs.strategy, where)
-    except FarmError as refused:
-        yield str(refused)
+    except FarmError as error:
+        yield str(error)
 
 
 def _of_dialogs(found: Found, check: Wire, inputs: Inputs, where: str) -> Iterator[str]:
@@ -284,8 +284,8 @@ def _of_dialogs(found: Found, check: Wire, inputs: Inputs, where: str) -> Iterat
         source = Source(check.graph, 1, check.max_size_bytes)
         try:
             next(iter(source))
-        except FarmError as refused:
-            yield f"{where}: {refused}"
+        except FarmError as error:
+            yield f"{where}: {error}"
         finally:
             source.close()
 
@@ -314,8 +314,8 @@ def _of_dictionary(found: Found, inputs: Inputs, where: str) -> Iterator[str]:
     try:
         if not dictionaries.read(found.corpus / inputs.dictionary):
             yield f"{where}: dictionary {inputs.dictionary} has no entries"
-    except FarmError as refused:
-        yield f"{where}: {refused}"
+    except FarmError as error:
+        yield f"{where}: {error}"
 
 
 def _of_mutate(
@@ -331,7 +331,7 @@ def _of_mutate(
             try:
                 results.append(mutate(data, max_size, random.Random(seed)))
             except Exception as error:  # any error in the target's mutator breaks the contract
-                yield f"{what} raises {_told(error)}"
+                yield f"{what} raises {_describe(error)}"
                 return
         if not isinstance(results[0], bytes):
             yield f"{what} returns a {type(results[0]).__name__}, not bytes"
@@ -375,10 +375,10 @@ def _called(what: str, call: Callable[[], Any]) -> tuple[str, BaseException | No
         return "", None, call()
     except (Exception, SystemExit) as error:
         # Any exception from the target's code breaks the contract.
-        return f"{what} raises {_told(error)}", error, None
+        return f"{what} raises {_describe(error)}", error, None
 
 
-def _told(error: BaseException) -> str:
+def _describe(error: BaseException) -> str:
     text = " ".join(str(error).split())
     last = traceback.extract_tb(error.__traceback__)[-1]
     return f"{type(error).__name__}: {text[:200]} at {last.filename}:{last.lineno}"

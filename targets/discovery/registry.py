@@ -82,7 +82,7 @@ class Registry:
     broken: tuple[Broken, ...] = ()
 
 
-_Place = tuple[str, tuple[str, ...]]
+_Location = tuple[str, tuple[str, ...]]
 """The module of a possible target, and the folders to append to `sys.path` to import it."""
 
 
@@ -97,7 +97,7 @@ def discover(project: pathlib.Path | None = None, names: Collection[str] | None 
     """
     found: dict[str, Found] = {}
     broken: list[Broken] = []
-    _open_all(_places(project or pathlib.Path.cwd()), names, found, broken)
+    _open_all(_locations(project or pathlib.Path.cwd()), names, found, broken)
     if names is None or not found.keys() >= set(names):
         _open_all(_of_entry_points(), names, found, broken)
     if names is not None and not found.keys() >= set(names):
@@ -106,17 +106,17 @@ def discover(project: pathlib.Path | None = None, names: Collection[str] | None 
 
 
 def _open_all(
-    places: Iterable[_Place | Broken],
+    locations: Iterable[_Location | Broken],
     names: Collection[str] | None,
     found: dict[str, Found],
     broken: list[Broken],
 ) -> None:
     """Import the targets with these names, and add each one to `found` or `broken`."""
-    for place in places:
-        if isinstance(place, Broken):
-            broken.append(place)
+    for location in locations:
+        if isinstance(location, Broken):
+            broken.append(location)
             continue
-        module, roots = place
+        module, roots = location
         short = module.rpartition(".")[2]
         if names is not None and short not in names:
             continue
@@ -155,7 +155,7 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
         module=module,
         summary=(package.__doc__ or "").strip().partition("\n")[0].strip(),
         target=target,
-        corpus=_corpus_room() / name if own else folder / "corpus",
+        corpus=_corpus_root() / name if own else folder / "corpus",
         folder=folder,
         sys_path=sys_path,
     )
@@ -167,7 +167,7 @@ def adapter(found: Found, subject_name: str) -> Any:
     return load(subject.adapter, f"subject {subject_name} of {found.name}")
 
 
-def _places(start: pathlib.Path) -> Iterator[_Place | Broken]:
+def _locations(start: pathlib.Path) -> Iterator[_Location | Broken]:
     """Yield the locations of the built-in targets, then those of the project's targets."""
     for name in _packages_below(BUILT_IN):
         if name not in MACHINERY:
@@ -175,7 +175,7 @@ def _places(start: pathlib.Path) -> Iterator[_Place | Broken]:
     yield from _of_project(start)
 
 
-def _of_project(start: pathlib.Path) -> Iterator[_Place | Broken]:
+def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:
     try:
         project = find_project(start)
     except FarmError as error:
@@ -200,7 +200,7 @@ def _of_project(start: pathlib.Path) -> Iterator[_Place | Broken]:
 
 def _of_package(
     module: str, file: pathlib.Path, roots: tuple[str, ...]
-) -> Iterator[_Place | Broken]:
+) -> Iterator[_Location | Broken]:
     """Yield a package from the `targets` setting if it is a target, or else its subpackages."""
     short = module.rpartition(".")[2]
     try:
@@ -226,7 +226,7 @@ def _of_package(
         yield Broken(short, FarmError(f"{line}: add one with 'fuzz new NAME'"))
 
 
-def _of_entry_points() -> Iterator[_Place | Broken]:
+def _of_entry_points() -> Iterator[_Location | Broken]:
     for module in _installed(tuple(sys.path)):
         yield module, _roots_of_installed(module)
 
@@ -268,18 +268,19 @@ def _roots_of_installed(module: str) -> tuple[str, ...]:
 def _check_origin(module: str, roots: tuple[str, ...]) -> None:
     """Raise FarmError if another package with the same name shadows the project's `module`."""
     top = module.partition(".")[0]
-    homes = [pathlib.Path(root) / top for root in roots if (pathlib.Path(root) / top).is_dir()]
+    candidates = [pathlib.Path(root) / top for root in roots if (pathlib.Path(root) / top).is_dir()]
     loaded = sys.modules.get(top)
     try:
         spec = loaded.__spec__ if loaded is not None else importlib.util.find_spec(top)
     except ValueError:
         spec = None
-    if not homes or spec is None or spec.submodule_search_locations is None:
+    if not candidates or spec is None or spec.submodule_search_locations is None:
         return
-    taken = [pathlib.Path(place).resolve() for place in spec.submodule_search_locations]
-    if not any(home.resolve() in taken for home in homes):
+    taken = [pathlib.Path(location).resolve() for location in spec.submodule_search_locations]
+    if not any(candidate.resolve() in taken for candidate in candidates):
         raise FarmError(
-            f"package {top} of {homes[0].parent} is hidden by another one in {taken[0]}: rename it"
+            f"package {top} of {candidates[0].parent} is hidden by another one in {taken[0]}: "
+            "rename it"
         )
 
 
@@ -288,7 +289,7 @@ def _append(paths: tuple[str, ...]) -> None:
 
 
 @functools.cache
-def _corpus_room() -> pathlib.Path:
+def _corpus_root() -> pathlib.Path:
     return pathlib.Path(importlib.import_module(f"{FARM}.corpus").__path__[0]).resolve()
 
 

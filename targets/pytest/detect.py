@@ -30,10 +30,10 @@ def imports_hypothesis(module: object) -> bool:
     """Return whether a module has a global name that comes from Hypothesis."""
     for value in list(getattr(module, "__dict__", {}).values()):
         if issubclass(type(value), types.ModuleType):
-            home = vars(value).get("__name__")
+            module_name = vars(value).get("__name__")
         else:
-            home = (value if type(value) is types.FunctionType else type(value)).__module__
-        if str(home).partition(".")[0] == "hypothesis":
+            module_name = (value if type(value) is types.FunctionType else type(value)).__module__
+        if str(module_name).partition(".")[0] == "hypothesis":
             return True
     return False
 

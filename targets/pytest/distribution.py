@@ -97,8 +97,8 @@ def _installed_in(folder: pathlib.Path) -> frozenset[str]:
 
 
 def _modules(found: importlib.metadata.Distribution) -> tuple[str, ...]:
-    told = (found.read_text("top_level.txt") or "").split()
-    return tuple(told or dict.fromkeys(filter(None, map(_module, found.files or ()))))
+    listed = (found.read_text("top_level.txt") or "").split()
+    return tuple(listed or dict.fromkeys(filter(None, map(_module, found.files or ()))))
 
 
 def _module(file: pathlib.PurePath) -> str:

@@ -188,9 +188,9 @@ class TestSuite:
         item = self._items[test]
         # pytest keeps the scopes that contain `nextitem`. To set up the same test again, pass its
         # parent.
-        behind = item.parent if after == test else self._items.get(after or "")
+        next_item = item.parent if after == test else self._items.get(after or "")
         if _is_expected_to_fail(item):
-            self._tear_down(behind)
+            self._tear_down(next_item)
             return Ended(
                 reason="expected to fail: marked with xfail or expectedFailure", meant=True
             )
@@ -199,7 +199,7 @@ class TestSuite:
         left: str | None = None
         try:
             with self.patches.applied():
-                item.config.hook.pytest_runtest_protocol(item=item, nextitem=behind)
+                item.config.hook.pytest_runtest_protocol(item=item, nextitem=next_item)
         except (pytest.exit.Exception, KeyboardInterrupt) as error:  # a fixture ended pytest
             left = first_line(error)
         ended = self._watcher.end()
@@ -213,10 +213,10 @@ class TestSuite:
         """Tear down the fixtures that stayed set up between time slices, and return any failure."""
         return self._tear_down(None)
 
-    def _tear_down(self, behind: Any) -> Ended:
+    def _tear_down(self, next_item: Any) -> Ended:
         try:
             with self.patches.applied():
-                self._session._setupstate.teardown_exact(behind)
+                self._session._setupstate.teardown_exact(next_item)
         except BaseException as error:  # a fixture may raise anything
             return Ended(error=error, test=self._user_of(error))
         return Ended()
@@ -233,10 +233,10 @@ class TestSuite:
     @unpatched.unpatched  # a test case may import a module
     def is_own(self, path: str) -> bool:
         """Return whether a file is project code: below the root, and not an installed package."""
-        place = pathlib.Path(path)
-        if not place.is_relative_to(self.root) or place.is_relative_to(sys.prefix):
+        file = pathlib.Path(path)
+        if not file.is_relative_to(self.root) or file.is_relative_to(sys.prefix):
             return False
-        return _OUTSIDE.isdisjoint(place.relative_to(self.root).parts)
+        return _OUTSIDE.isdisjoint(file.relative_to(self.root).parts)
 
     def installed(self) -> tuple[str, ...]:
         """Return the top-level modules of the project's own distribution, if it is installed."""

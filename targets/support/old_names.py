@@ -23,8 +23,9 @@ if TYPE_CHECKING:
     from typing import Any
 
 ROOMS = ("targets", "corpus", "harness", "triage", "reports")
+"""The top-level packages of the farm."""
 _FARM = "fuzzfarm"
-_PLACE = __file__.removesuffix("/targets/support/old_names.py")
+_ROOT = __file__.removesuffix("/targets/support/old_names.py")
 
 
 class _MovedFinder:
@@ -43,12 +44,12 @@ class _UnprefixedFinder:
         self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """Return an alias, unless the name belongs to another package."""
-        room = name.partition(".")[0]
-        if room not in ROOMS:
+        package = name.partition(".")[0]
+        if package not in ROOMS:
             return None
         others = (one for one in sys.meta_path if one is not self and hasattr(one, "find_spec"))
         found = next(filter(None, (one.find_spec(name, path, target) for one in others)), None)
-        if found is not None and not _is_ours(found, room):
+        if found is not None and not _is_ours(found, package):
             return None
         if path is None:  # in a checkout, the farm's top-level folders are on `sys.path` too
             from importlib.machinery import PathFinder
@@ -128,11 +129,13 @@ def _alias(finder: _MovedFinder | _UnprefixedFinder, name: str, current: str) ->
     return ModuleSpec(name, loader, origin=known.origin, is_package=is_package)
 
 
-def _is_ours(spec: ModuleSpec, room: str) -> bool:
+def _is_ours(spec: ModuleSpec, package: str) -> bool:
     """Return whether a module is in the given top-level package of the farm, following symlinks."""
-    places = [spec.origin] if spec.has_location else [*(spec.submodule_search_locations or ())]
-    own = os.path.realpath(f"{_PLACE}/{room}")
-    return any(f"{os.path.realpath(place or '')}/".startswith(f"{own}/") for place in places)
+    locations = [spec.origin] if spec.has_location else [*(spec.submodule_search_locations or ())]
+    own = os.path.realpath(f"{_ROOT}/{package}")
+    return any(
+        f"{os.path.realpath(location or '')}/".startswith(f"{own}/") for location in locations
+    )
 
 
 def _is_farm(entry: str) -> bool:

@@ -21,7 +21,7 @@ _WORDS = {
 }
 
 
-def read(kind: type[T], told: object, where: str, **known: object) -> T:
+def read(kind: type[T], table: object, where: str, **known: object) -> T:
     """Return a TOML table as an instance of the dataclass `kind`.
 
     `known` supplies the fields that do not come from the table. Raise FarmError, with a message
@@ -29,10 +29,10 @@ def read(kind: type[T], told: object, where: str, **known: object) -> T:
     value of the wrong type.
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
-    if not isinstance(told, Mapping):
+    if not isinstance(table, Mapping):
         raise FarmError(f"{where} must be a table with the keys {', '.join(hints)}")
     values: dict[str, Any] = dict(known)
-    for key, value in told.items():
+    for key, value in table.items():
         if key not in hints:
             raise FarmError(f"{where} has the unknown key {key!r}: use {', '.join(hints)}")
         found = _fitting(value, hints[key])

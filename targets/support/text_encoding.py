@@ -21,8 +21,8 @@ def encoding_of(data: bytes) -> str:
         if data.startswith(mark):
             return name
     even, odd = data[:HEAD_BYTES:2], data[1:HEAD_BYTES:2]
-    for zeros, letters, name in ((odd, even, "utf-16-le"), (even, odd, "utf-16-be")):
-        if 2 * zeros.count(0) > len(zeros) and 0 not in letters:
+    for zeros, characters, name in ((odd, even, "utf-16-le"), (even, odd, "utf-16-be")):
+        if 2 * zeros.count(0) > len(zeros) and 0 not in characters:
             return name
     return "utf-8"
 
@@ -38,8 +38,8 @@ def text_of(data: bytes, errors: str = "strict", encoding: str = "") -> str:
         text = data.decode(encoding, errors)
     except UnicodeDecodeError as error:
         line = text_of(data[: error.start], "replace", encoding).count("\n") + 1
-        told = f"the byte 0x{data[error.start]:02x} is not valid {encoding.upper()}"
-        raise ValueError(f"line {line}: {told}; save the file as UTF-8") from None
+        cause = f"the byte 0x{data[error.start]:02x} is not valid {encoding.upper()}"
+        raise ValueError(f"line {line}: {cause}; save the file as UTF-8") from None
     return (
         text.removeprefix("\ufeff")
         .replace("\r\r\n", "\n")

@@ -100,8 +100,8 @@ def _add(namespaces: list[_Namespace], module: object, wanted: Callable[[Any], b
 
 
 def _is_from_standard(value: Any) -> bool:
-    home = value.__name__ if isinstance(value, types.ModuleType) else value.__module__
-    return home in _STANDARD or home == "posix"
+    module_name = value.__name__ if isinstance(value, types.ModuleType) else value.__module__
+    return module_name in _STANDARD or module_name == "posix"
 
 
 class Patches:

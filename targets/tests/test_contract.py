@@ -165,7 +165,7 @@ def test_a_property_without_end_ends(sample: Found, least: int, told: list[str])
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
     found = contract.problems(dataclasses.replace(sample, target=target))
-    assert [line.partition(" after")[0] for line in found] == told
+    assert [line.partition(" within")[0] for line in found] == told
 
 
 def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:

@@ -87,13 +87,13 @@ def hottest(run: Run, data: bytes) -> str:
     with contextlib.suppress(_Capped), _alarm(look, LOOK_S):
         for _ in range(LOOKS):
             run(data)
-    place = original_name(_deepest(stacks))  # moving a module must not change a crash ID
-    return f", in {place}" if place else ""
+    location = original_name(_deepest(stacks))  # moving a module must not change a crash ID
+    return f", in {location}" if location else ""
 
 
 def _deepest(stacks: list[list[str]]) -> str:
     """Return the deepest function of the call path that at least 80 % of the stacks share."""
-    place = ""
+    location = ""
     shared = stacks
     for depth in itertools.count():
         counts = collections.Counter(stack[depth] for stack in shared if len(stack) > depth)
@@ -101,8 +101,8 @@ def _deepest(stacks: list[list[str]]) -> str:
         if count == 0 or count < 0.8 * len(stacks):
             break
         shared = [stack for stack in shared if len(stack) > depth and stack[depth] == name]
-        place = name
-    return place
+        location = name
+    return location
 
 
 @contextlib.contextmanager

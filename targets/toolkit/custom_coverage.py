@@ -14,24 +14,24 @@ PLACES: Final = 1 << 14
 """The number of coverage counters for custom features. Two features may share a counter."""
 
 
-def _unheard(_place: int) -> None:
+def _unheard(_index: int) -> None:
     """Ignore a feature. This is the listener while no engine is running."""
 
 
-_tell: Callable[[int], None] = _unheard
+_listener: Callable[[int], None] = _unheard
 
 
-def reach(*landmark: Hashable) -> None:
+def reach(*feature: Hashable) -> None:
     """Record a custom coverage feature for this execution.
 
     The arguments identify the feature. Use a few plain values, as in `reach("GET", status)`.
     """
-    if _tell is not _unheard:
+    if _listener is not _unheard:
         # All workers have the same hash seed, so they agree on the index.
-        _tell(hash(landmark) % PLACES)
+        _listener(hash(feature) % PLACES)
 
 
-def listen(tell: Callable[[int], None]) -> None:
+def listen(listener: Callable[[int], None]) -> None:
     """Register a function that receives each feature's counter index, a number below `PLACES`."""
-    global _tell  # noqa: PLW0603 - a process has only one engine
-    _tell = tell
+    global _listener  # noqa: PLW0603 - a process has only one engine
+    _listener = listener

@@ -15,7 +15,7 @@ from fuzzfarm.targets.support.text_encoding import text_of
 
 _ENTRY: Final = re.compile(r'[^"]*"(?P<text>(?:\\.|[^\\])+?)"(?:\s+#.*)?')
 _ESCAPE: Final = re.compile(rb"\\(x[0-9A-Fa-f]{2}|.)")
-_LETTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": b"\t"}
+_CHARACTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": b"\t"}
 
 
 def read(path: pathlib.Path) -> list[bytes]:
@@ -48,4 +48,4 @@ def entries(text: str) -> list[bytes]:
 
 
 def _unescaped(escape: re.Match[bytes]) -> bytes:
-    return bytes.fromhex(escape[1][1:].decode()) if len(escape[1]) > 1 else _LETTERS[escape[1]]
+    return bytes.fromhex(escape[1][1:].decode()) if len(escape[1]) > 1 else _CHARACTERS[escape[1]]

@@ -187,9 +187,9 @@ def _wrap(grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
         return
     at = _at(tokens, draw)
     end = grammar.end(tokens, at)
-    before, behind = draw.choice(grammar.wraps)
+    before, after = draw.choice(grammar.wraps)
     times = 1 if draw.chance(0.7) else 1 << draw.integer(1, 11)
-    tokens.insert(end, behind * times)
+    tokens.insert(end, after * times)
     tokens.insert(at, before * times)
 
 
@@ -197,17 +197,17 @@ def _edit(_grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
     """Insert, overwrite or remove bytes within one token."""
     at = _at(tokens, draw)
     token = tokens[at]
-    place = draw.integer(0, len(token))
+    offset = draw.integer(0, len(token))
     way = draw.integer(0, 3)
     known = vocabulary.words()
     if way == 0 and known:
-        tokens[at] = token[:place] + draw.choice(known) + token[place:]
+        tokens[at] = token[:offset] + draw.choice(known) + token[offset:]
     elif way <= 1:
-        tokens[at] = token[:place] + draw.binary(1, 2) + token[place + 1 :]
+        tokens[at] = token[:offset] + draw.binary(1, 2) + token[offset + 1 :]
     elif way == 2:
-        tokens[at] = token[:place] + token[place + 1 :]
+        tokens[at] = token[:offset] + token[offset + 1 :]
     else:
-        tokens[at] = token[:place] + draw.binary(1, 1) + token[place:]
+        tokens[at] = token[:offset] + draw.binary(1, 1) + token[offset:]
 
 
 _MUTATIONS: Final[tuple[Callable[[Grammar, Tokens, Draw], None], ...]] = (

@@ -277,13 +277,13 @@ def _insertions(data: bytes, cuts: Sequence[int] | None, count: int) -> list[Gro
     quote.
     """
     kinds = data.translate(_KINDS)
-    places: dict[int, Growth] = {}
+    by_rank: dict[int, Growth] = {}
     for at in range(len(data) + 1) if cuts is None else (0, *cuts):
         around = kinds[max(0, at - 2) : at] + b"\0" + kinds[at : at + 1]
         for run in _RUNS:
             number = zlib.crc32(around + run) >> (8 if data.count(b'"', 0, at) % 2 else 0)
-            places.setdefault(number, Growth(data[:at], run, tail=data[at:], number=number))
-    return [places[number] for number in heapq.nsmallest(count, places)]
+            by_rank.setdefault(number, Growth(data[:at], run, tail=data[at:], number=number))
+    return [by_rank[number] for number in heapq.nsmallest(count, by_rank)]
 
 
 def _spans(data: bytes, cuts: Sequence[int] | None) -> Iterator[tuple[int, int]]:

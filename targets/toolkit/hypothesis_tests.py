@@ -21,7 +21,7 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
     """
     from hypothesis import HealthCheck, Phase, given, settings
 
-    terms: dict[str, Any] = {
+    options: dict[str, Any] = {
         "database": None,
         "deadline": None,
         "max_examples": max_examples,
@@ -34,13 +34,13 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
         make = cast("Callable[[Any], Any]", load(check.machine, where))
         machine = _made(lambda: awaiting.made(make(subject)), where, check.machine)
         _made(lambda: awaiting.await_steps(machine, where), where, check.machine)
-        chosen = settings(stateful_step_count=check.steps, **terms)
+        chosen = settings(stateful_step_count=check.steps, **options)
         return get_state_machine_test(machine, settings=chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
     run = cast("Callable[[Any, Any], object]", load(check.check, where))
     run = awaiting.checking(run, f"{where}: {check.check}")
 
-    @settings(**terms)
+    @settings(**options)
     @given(_made(strategy, where, check.strategy))
     def test(value: Any) -> None:
         run(value, subject)

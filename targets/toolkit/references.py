@@ -60,22 +60,22 @@ def import_module(module: str, what: str, reference: str = "") -> types.ModuleTy
 
 
 def _raised(what: str, module: str, error: BaseException) -> str:
-    place = f" at {where}" if (where := _place(error)) else ""
-    said = f"{type(error).__name__}: {one_line(error)}"
-    return f"{what}: importing {module} raises {said}{place}: fix that error"
+    location = f" at {where}" if (where := _place(error)) else ""
+    cause = f"{type(error).__name__}: {one_line(error)}"
+    return f"{what}: importing {module} raises {cause}{location}: fix that error"
 
 
 def _place(error: BaseException) -> str:
     """Return the `file:line` that raised the error, skipping importlib and this file."""
     if isinstance(error, SyntaxError) and error.filename:
         return f"{error.filename}:{error.lineno}"
-    place, entry = "", error.__traceback__
+    location, entry = "", error.__traceback__
     while entry is not None:
         file = entry.tb_frame.f_code.co_filename
         if not file.startswith("<frozen") and file not in (__file__, importlib.__file__):
-            place = f"{file}:{entry.tb_lineno}"
+            location = f"{file}:{entry.tb_lineno}"
         entry = entry.tb_next
-    return place
+    return location
 
 
 def _of(needed_by: str) -> str:

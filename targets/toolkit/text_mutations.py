@@ -21,8 +21,8 @@ BLANKS: Final = "\t\n\x0b\x0c\x1c\x1f\x85\xa0\u2028\u3000"
 """Characters that `strip` and `split` treat as whitespace."""
 FOLDED: Final = {"k": "\u212a", "s": "\u017f", "i": "\u0131\u0130"}
 """For some ASCII letters, the other characters that match them when case is ignored."""
-_BEFORE: Final = ("+", "-", "0", "0x", "0o", "0b", " ", "_", ".", "--")
-_BEHIND: Final = ("_", ".", ".0", "e0", "e999", "j", " ", "\n")
+_PREFIXES: Final = ("+", "-", "0", "0x", "0o", "0b", " ", "_", ".", "--")
+_SUFFIXES: Final = ("_", ".", ".0", "e0", "e999", "j", " ", "\n")
 _NUMBER: Final = re.compile(rb"(?:(?<=\\[uUx])|(?<=%))[0-9a-fA-F]+|[0-9]+")
 _BLANK_OR_FOLDED: Final = re.compile(rb"[ ksiKSI]")
 _CLOSING: Final = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
@@ -44,7 +44,7 @@ def odd_number(draw: Draw, digits: str) -> str:
             return digits[:at] + draw.choice("_+- ") + digits[at + 1 :]
         case 5:  # make the count odd where digits must come in pairs
             return digits[:at] + digits[at] * draw.choice((0, 2)) + digits[at + 1 :]
-    return draw.choice(_BEFORE) + digits if draw.chance(0.6) else digits + draw.choice(_BEHIND)
+    return draw.choice(_PREFIXES) + digits if draw.chance(0.6) else digits + draw.choice(_SUFFIXES)
 
 
 def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
@@ -55,18 +55,18 @@ def twisted(draw: Draw, data: bytes, max_size: int) -> bytes:
     if draw.chance(0.1):  # rarely, because long inputs are slow
         return _grown(draw, data, max_size)[:max_size]
     pattern = _NUMBER if draw.chance(0.75) else _BLANK_OR_FOLDED
-    places = list(pattern.finditer(data, 0, 4096))
-    if not places:
+    matches = list(pattern.finditer(data, 0, 4096))
+    if not matches:
         return data[:max_size]
-    place = draw.choice(places)
-    old = place[0].decode()
+    found = draw.choice(matches)
+    old = found[0].decode()
     if pattern is _NUMBER:
         new = odd_number(draw, old)
     else:
         new = draw.choice(FOLDED.get(old.lower(), BLANKS))
     is_latin = max(new, default="") <= "\xff" and draw.chance(0.3)  # HTTP headers are Latin-1
     spelled = new.encode("latin-1" if is_latin else "utf-8")
-    return (data[: place.start()] + spelled + data[place.end() :])[:max_size]
+    return (data[: found.start()] + spelled + data[found.end() :])[:max_size]
 
 
 def _grown(draw: Draw, data: bytes, max_size: int) -> bytes:

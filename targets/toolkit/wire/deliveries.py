@@ -53,25 +53,25 @@ def _broken_off(messages: Messages, another: Messages, rng: random.Random) -> li
 
 def _interleaved(messages: Messages, another: Messages, rng: random.Random) -> list[Message]:
     """Interleave the messages of two clients, and sometimes split those of the first."""
-    rows = [one_by_one(messages), one_by_one(another, 2)]
+    queues = [one_by_one(messages), one_by_one(another, 2)]
     if rng.random() < 0.5:
-        rows[0] = one_by_one(_pieces(b"".join(messages), rng))
+        queues[0] = one_by_one(_pieces(b"".join(messages), rng))
     mixed = []
-    while rows:
-        row = rng.choice(rows)
-        mixed.append(row.pop(0))
-        rows = [row for row in rows if row]
+    while queues:
+        queue = rng.choice(queues)
+        mixed.append(queue.pop(0))
+        queues = [queue for queue in queues if queue]
     return mixed
 
 
 def _pieces(data: bytes, rng: random.Random) -> list[bytes]:
     """Split `data` at up to `MOST_CUTS` random positions, preferably at token boundaries."""
     borders = [found.start() for found in _BORDER.finditer(data, 0, 1 << 16)]
-    places = {
+    cuts = {
         rng.choice(borders) if borders and rng.random() < 0.8 else rng.randrange(len(data) + 1)
         for _ in range(rng.randint(1, MOST_CUTS))
     }
-    edges = [0, *sorted(places - {0, len(data)}), len(data)]
+    edges = [0, *sorted(cuts - {0, len(data)}), len(data)]
     return [data[begin:end] for begin, end in itertools.pairwise(edges)]
 
 

@@ -115,23 +115,23 @@ class Walk:
 
     def _plain(self) -> Iterator[tuple[Path, Mutations]]:
         """Yield every single mutation with its path, taking the elements in round-robin order."""
-        rows = [
+        sources = [
             (path, self._mutations(path[-1], element))
             for path in self._paths
             for element in self._elements[path[-1].name]
         ]
-        self._rng.shuffle(rows)
-        while rows:
+        self._rng.shuffle(sources)
+        while sources:
             left = []
-            for path, row in rows:
+            for path, source in sources:
                 try:
-                    mutations = next(row, None)
+                    mutations = next(source, None)
                 except Exception:  # a user's element failed; continue with the other elements
                     continue
                 if mutations is not None:
-                    left.append((path, row))
+                    left.append((path, source))
                     yield path, mutations
-            rows = left
+            sources = left
 
     def _mutations(self, request: Any, element: Any) -> Iterator[Mutations]:
         """Yield the mutations of an element, shuffled in batches of `PORTION`.

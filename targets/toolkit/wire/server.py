@@ -35,12 +35,12 @@ _WORDING: Final = {
 """The message for each phrase of a crash key that does not explain itself."""
 
 
-def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
+def loss(what: str, code: int | None, output: str) -> Violation | Undecided:
     """Return the error for a server that crashed, hung or dropped a connection.
 
     `what` is the state that `Patience.look` observed, or empty. `code` is the exit code, if any,
-    and `said` is the end of the server's log. The result is Undecided if another process killed or
-    froze the server.
+    and `output` is the end of the server's log. The result is Undecided if another process killed
+    or froze the server.
     """
     if not what and code is not None:
         what = "killed" if code in KILLED else f"died with exit code {code}"
@@ -50,8 +50,8 @@ def loss(what: str, code: int | None, said: str) -> Violation | Undecided:
     violation = Violation(
         f"wire: the server {_WORDING.get(what, what)}", key=f"wire: the server {what}"
     )
-    if said:
-        violation.add_note(f"The server's last output:\n{said}")
+    if output:
+        violation.add_note(f"The server's last output:\n{output}")
     return violation
 
 
@@ -154,8 +154,8 @@ class Server:
             raise FarmError(f"the input is not a message sequence: {error}") from None
         try:
             process = self._running()
-        except Undecided as nothing:
-            nothing.remark()
+        except Undecided as undecided:
+            undecided.remark()
             return []
         clients: list[Client] = []
         try:
@@ -169,9 +169,9 @@ class Server:
                 client.close()
                 note(f"client {number} sent", client.sent)
                 note(f"client {number} received", client.received)
-        said = process.last_words(MOST_LINES)
+        output = process.last_words(MOST_LINES)
         self.stop()
-        lost = loss(what, code, said)
+        lost = loss(what, code, output)
         if isinstance(lost, Violation):
             raise lost
         lost.remark()
@@ -198,17 +198,17 @@ def _play(dialog: Dialog, process: ServerProcess, clients: list[Client]) -> list
 
     Every client that is opened is also appended to `clients`, so that the caller can close it.
     """
-    here: dict[int, Client] = {}
+    connected: dict[int, Client] = {}
     for message in dialog:
         if message.direction == SEND:
-            if message.connection not in here:
-                here[message.connection] = Client(process.port)
-                clients.append(here[message.connection])
-            here[message.connection].send(message.data)
-        elif message.direction == CLOSE and message.connection in here:
-            here.pop(message.connection).close()
+            if message.connection not in connected:
+                connected[message.connection] = Client(process.port)
+                clients.append(connected[message.connection])
+            connected[message.connection].send(message.data)
+        elif message.direction == CLOSE and message.connection in connected:
+            connected.pop(message.connection).close()
     patience = Patience(process.pid)
-    heard = [client for client in here.values() if client.hear_out(patience)]
+    answered = [client for client in connected.values() if client.hear_out(patience)]
     if process.is_ending:
         raise ConnectionError
-    return heard
+    return answered

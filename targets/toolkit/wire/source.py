@@ -63,10 +63,10 @@ class Source:
         raise FarmError(f"the boofuzz process for graph {self._graph} exited with code {code}")
 
     def _head(self, pipe: int) -> tuple[bytes, bytes, bytes]:
-        said = b""
-        while b"\n" not in said and (chunk := os.read(pipe, _READ_BYTES)):
-            said += chunk
-        return said.partition(b"\n")
+        received = b""
+        while b"\n" not in received and (chunk := os.read(pipe, _READ_BYTES)):
+            received += chunk
+        return received.partition(b"\n")
 
     def _heed(self, line: bytes) -> None:
         """Handle a status line of the generator: raise its error, or count ignored callbacks."""

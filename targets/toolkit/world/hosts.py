@@ -101,7 +101,7 @@ class Host:
         affect."""
         return self._world.loop.time()
 
-    def start(self, make: Callable[..., P], *arguments: Any, **terms: Any) -> P:
+    def start(self, make: Callable[..., P], *arguments: Any, **keywords: Any) -> P:
         """Start the program `make(host, *arguments, ...)` on this host, and return it.
 
         `make` returns a coroutine, or an object with an `async def run()` method. Raise
@@ -114,18 +114,18 @@ class Host:
         life = self._life = Life(self.address)
         self._context = contextvars.copy_context()
         self._context.run(LIFE.set, life)
-        program: P = self.do(make, self, *arguments, **terms)
+        program: P = self.do(make, self, *arguments, **keywords)
         main = program if asyncio.iscoroutine(program) else program.run()
         self._main = self._world.loop.create_task(main, context=self._context)
         self._main.add_done_callback(self._world.note_end)
         return program
 
-    def do(self, action: Callable[..., Any], *arguments: Any, **terms: Any) -> Any:
+    def do(self, action: Callable[..., Any], *arguments: Any, **keywords: Any) -> Any:
         """Call `action` as if the host's program had called it, and return the result.
 
         Tasks and sockets that the action creates belong to this host.
         """
-        return self._context.copy().run(lambda: action(*arguments, **terms))
+        return self._context.copy().run(lambda: action(*arguments, **keywords))
 
     @property
     def is_paused(self) -> bool:
@@ -197,10 +197,10 @@ class World:
         self._folder: pathlib.Path | None = None
         self._clean: Callable[[], object] = lambda: None
 
-    def _make(self, chance: random.Random) -> tuple[Lives, Network]:
+    def _make(self, rng: random.Random) -> tuple[Lives, Network]:
         """Return the event loop and the network for a new world."""
         loop = VirtualLoop()
-        return loop, Network(loop, chance)
+        return loop, Network(loop, rng)
 
     def __enter__(self) -> Self:
         return self

@@ -77,8 +77,8 @@ class Lives(asyncio.BaseEventLoop):
     _ready: Any
     _scheduled: Any
 
-    def __init__(self, *terms: Any) -> None:
-        super().__init__(*terms)
+    def __init__(self, *options: Any) -> None:
+        super().__init__(*options)
         self.network: Sockets | None = None
         self.silent = 0
         """The number of paused programs, killed programs and paused tasks.
@@ -93,10 +93,10 @@ class Lives(asyncio.BaseEventLoop):
     def end(self, life: Life) -> None:
         """Close the resources that the operating system would close when a process exits."""
 
-    def create_task(self, coro: Any, **terms: Any) -> asyncio.Task[Any]:
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         """Create a task, and register it with the program that it belongs to."""
-        context = terms.pop("context", None) or contextvars.copy_context()
-        task = super().create_task(coro, context=context, **terms)
+        context = options.pop("context", None) or contextvars.copy_context()
+        task = super().create_task(coro, context=context, **options)
         life = context.get(LIFE)
         if life is not None:
             life.tasks[task] = context
@@ -204,7 +204,7 @@ class VirtualLoop(Lives):
             future.set_exception(error)
         return future
 
-    async def getaddrinfo(self, host: Any, port: Any, **_terms: Any) -> list[Any]:
+    async def getaddrinfo(self, host: Any, port: Any, **_options: Any) -> list[Any]:
         """Resolve the name of a host in the simulated network."""
         address = self._network.resolve(host)
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port or 0))]
@@ -214,7 +214,7 @@ class VirtualLoop(Lives):
         protocol_factory: Callable[[], asyncio.DatagramProtocol],
         local_addr: tuple[str, int] | None = None,
         remote_addr: tuple[str, int] | None = None,
-        **_terms: Any,
+        **_options: Any,
     ) -> tuple[asyncio.DatagramTransport, asyncio.DatagramProtocol]:
         """Open a datagram endpoint on the host that the running code belongs to."""
         protocol = protocol_factory()
@@ -227,7 +227,7 @@ class VirtualLoop(Lives):
         protocol_factory: Callable[[], asyncio.Protocol],
         host: Any = None,  # noqa: ARG002 - a host has one address
         port: int | None = None,
-        **_terms: Any,
+        **_options: Any,
     ) -> asyncio.AbstractServer:
         """Start a server on the host that the running code belongs to."""
         return self._network.listen(protocol_factory, port or 0)
@@ -239,7 +239,7 @@ class VirtualLoop(Lives):
         port: int | None = None,
         *,
         ssl: Any = None,
-        **_terms: Any,
+        **_options: Any,
     ) -> tuple[asyncio.Transport, asyncio.Protocol]:
         """Connect to a server on any host, including this one. Raise OSError if that fails."""
         if ssl:

@@ -46,29 +46,29 @@ class Namespace:
     """The network namespace of one host. Its packets are read from and written to `tunnel`."""
 
     def __init__(self, address: str) -> None:
-        home = os.open(_HERE, os.O_RDONLY)
+        original = os.open(_HERE, os.O_RDONLY)
         try:
             _call(_LIBC.unshare(_CLONE_NEWNET))
             try:
                 self.tunnel = _tunnel(address)
                 self._itself = os.open(_HERE, os.O_RDONLY)
             finally:
-                _call(_LIBC.setns(home, _CLONE_NEWNET))
+                _call(_LIBC.setns(original, _CLONE_NEWNET))
         finally:
-            os.close(home)
+            os.close(original)
 
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
         """Enter the namespace, so that sockets created inside the context belong to it."""
-        home = os.open(_HERE, os.O_RDONLY)
+        original = os.open(_HERE, os.O_RDONLY)
         try:
             _call(_LIBC.setns(self._itself, _CLONE_NEWNET))
             try:
                 yield
             finally:
-                _call(_LIBC.setns(home, _CLONE_NEWNET))
+                _call(_LIBC.setns(original, _CLONE_NEWNET))
         finally:
-            os.close(home)
+            os.close(original)
 
     def close(self) -> None:
         """Release the namespace. The kernel removes it once its sockets are closed."""
@@ -128,8 +128,8 @@ class ApartLoop(RealLoop):
 class Switch(Edge):
     """Forwards all packets between hosts, and applies each link's delay, loss and cuts."""
 
-    def __init__(self, loop: ApartLoop, chance: random.Random) -> None:
-        super().__init__(loop, chance)
+    def __init__(self, loop: ApartLoop, rng: random.Random) -> None:
+        super().__init__(loop, rng)
         self._hosts: dict[str, Namespace] = {}
 
     def namespace(self, address: str) -> Namespace:
@@ -139,8 +139,8 @@ class Switch(Edge):
             found = self._hosts[address] = Namespace(address)
             assert isinstance(self.loop, ApartLoop)
             # Use an empty context, because the reader must outlive the host's program.
-            nobody = contextvars.Context()
-            nobody.run(self.loop.add_reader, found.tunnel, self._take, found.tunnel)
+            no_host = contextvars.Context()
+            no_host.run(self.loop.add_reader, found.tunnel, self._take, found.tunnel)
         return found
 
     def send(self, source: Address, target: Address, data: bytes) -> None:
@@ -165,7 +165,7 @@ class Switch(Edge):
         """
         if packet[9] == _UDP:
             return self.arrivals(link)
-        is_lost = link.is_cut or (link.loss and self._chance.random() < link.loss)
+        is_lost = link.is_cut or (link.loss and self._rng.random() < link.loss)
         return () if is_lost else (self._delay_s(link),)
 
     def _pass(self, delay_s: float, target: str, packet: bytes) -> None:
@@ -196,10 +196,10 @@ class ApartWorld(RealWorld):
     where = "between network namespaces"
     """A phrase for messages that describes where the world's sockets are."""
 
-    def _make(self, chance: random.Random) -> tuple[Lives, Network]:
+    def _make(self, rng: random.Random) -> tuple[Lives, Network]:
         Namespace(f"{NETWORK}.254").close()
         loop = ApartLoop()
-        return loop, Switch(loop, chance)
+        return loop, Switch(loop, rng)
 
     def new_address(self) -> str:
         """Return an address that this world has not assigned before."""

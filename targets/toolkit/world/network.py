@@ -23,7 +23,7 @@ FIRST_PORT: Final = 40_000
 class Network:
     """All links of a world, and the sockets at their ends."""
 
-    def __init__(self, loop: Lives, chance: random.Random) -> None:
+    def __init__(self, loop: Lives, rng: random.Random) -> None:
         self.loop = loop
         self.usual = Link()
         """The default link, used between hosts whose link has not been changed."""
@@ -34,7 +34,7 @@ class Network:
         """The bytes sent so far in datagrams and streams. `datagrams` counts the datagrams."""
         self.names: dict[str, str] = {}
         """The address of each host, by name."""
-        self._chance = chance
+        self._rng = rng
         self._links: dict[tuple[str, str], Link] = {}
         self._bound: dict[Address, Datagrams] = {}
         self._listening: dict[Address, Listener] = {}
@@ -115,7 +115,7 @@ class Network:
         if link.lose:
             link.lose -= 1
             return ()
-        if link.loss and self._chance.random() < link.loss:
+        if link.loss and self._rng.random() < link.loss:
             return ()
         if not link.double:
             return (self._delay_s(link),)
@@ -129,7 +129,7 @@ class Network:
             found.receive(data, source)
 
     def _delay_s(self, link: Link) -> float:
-        return link.delay_s + (link.spread_s * self._chance.random() if link.spread_s else 0.0)
+        return link.delay_s + (link.spread_s * self._rng.random() if link.spread_s else 0.0)
 
     # Streams
 
@@ -228,8 +228,8 @@ class Datagrams(asyncio.DatagramTransport):
         if self._closed or (self._peer is not None and source != self._peer):
             return
         if life is not None and (life.is_paused or life.is_dead):
-            told = self._protocol.datagram_received
-            self._network.loop.call_soon(told, data, source, context=self._context)
+            deliver = self._protocol.datagram_received
+            self._network.loop.call_soon(deliver, data, source, context=self._context)
             return
         try:
             self._context.run(self._protocol.datagram_received, data, source)

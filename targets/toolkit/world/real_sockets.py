@@ -84,11 +84,11 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
             sock.close()
 
     def _accept_connection2(
-        self, factory: Any, sock: socket.socket, *rest: Any, **terms: Any
+        self, factory: Any, sock: socket.socket, *rest: Any, **options: Any
     ) -> Any:
         self._owners[sock] = LIFE.get()
         serve = super()._accept_connection2  # type: ignore[misc]  # as above
-        return serve(factory, sock, *rest, **terms)
+        return serve(factory, sock, *rest, **options)
 
     def new_socket(self, kind: socket.SocketKind, port: int) -> socket.socket:
         """Return a socket bound to the current host's address.
@@ -112,7 +112,7 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         protocol_factory: Callable[[], Any],
         local_addr: tuple[str, int] | None = None,
         remote_addr: tuple[str, int] | None = None,
-        **_terms: Any,
+        **_options: Any,
     ) -> tuple[asyncio.DatagramTransport, Any]:
         """Open a datagram endpoint on the host that the running code belongs to."""
         protocol, network = protocol_factory(), self._network
@@ -130,14 +130,14 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         protocol_factory: Any,
         host: Any = None,  # noqa: ARG002 - a host has one address
         port: int | None = None,
-        **terms: Any,
+        **options: Any,
     ) -> asyncio.Server:
         """Start a server on the host that the running code belongs to."""
         sock = self.new_socket(socket.SOCK_STREAM, port or 0)
-        return await super().create_server(protocol_factory, sock=sock, **terms)
+        return await super().create_server(protocol_factory, sock=sock, **options)
 
     async def create_connection(
-        self, protocol_factory: Any, host: Any = None, port: Any = None, **terms: Any
+        self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
     ) -> tuple[Any, Any]:
         """Connect from the current host to a server. Raise OSError if it cannot be reached."""
         network = self._network
@@ -149,7 +149,7 @@ class RealLoop(Lives, asyncio.SelectorEventLoop):
         except OSError:
             sock.close()
             raise
-        return await super().create_connection(protocol_factory, sock=sock, **terms)
+        return await super().create_connection(protocol_factory, sock=sock, **options)
 
 
 class _Inlet(asyncio.DatagramProtocol):
@@ -166,8 +166,8 @@ class _Inlet(asyncio.DatagramProtocol):
 class Edge(Network):
     """A `Network` that applies link properties to datagrams and then sends them on real sockets."""
 
-    def __init__(self, loop: Lives, chance: random.Random) -> None:
-        super().__init__(loop, chance)
+    def __init__(self, loop: Lives, rng: random.Random) -> None:
+        super().__init__(loop, rng)
         self.sockets: dict[Address, Any] = {}
         """The real transport of each datagram endpoint, by address."""
         self.usual.delay_s = 0.0
@@ -193,9 +193,9 @@ class RealWorld(World):
     where = "on loopback"
     """A phrase for messages that describes where the world's sockets are."""
 
-    def _make(self, chance: random.Random) -> tuple[Lives, Network]:
+    def _make(self, rng: random.Random) -> tuple[Lives, Network]:
         loop = RealLoop()
-        return loop, Edge(loop, chance)
+        return loop, Edge(loop, rng)
 
     def new_address(self) -> str:
         """Return a new loopback address. It includes the process ID, to avoid other worlds."""

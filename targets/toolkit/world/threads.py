@@ -11,7 +11,7 @@ def at_once(count: int, work: Callable[[int], None]) -> None:
 
     Then re-raise the first exception that a call raised, if any.
     """
-    trouble: list[Exception] = []
+    errors: list[Exception] = []
     begin = threading.Barrier(count)
 
     def run(number: int) -> None:
@@ -19,12 +19,12 @@ def at_once(count: int, work: Callable[[int], None]) -> None:
         try:
             work(number)
         except Exception as error:  # re-raised below; left to the thread, it would only be printed
-            trouble.append(error)
+            errors.append(error)
 
     threads = [threading.Thread(target=run, args=(one,), daemon=True) for one in range(count)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    if trouble:
-        raise trouble[0]
+    if errors:
+        raise errors[0]
