@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.wire.dialogs import read
 
 pytest.importorskip("boofuzz")
-DOCUMENT = pathlib.Path(__file__).parents[2] / "targets" / "toolkit" / "wire" / "README.md"
+DOCUMENT = pathlib.Path(__file__).parents[2] / "docs" / "wire.md"
 SERVER = """
 import os, socketserver, sys
 
@@ -81,7 +81,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     file.write_text("order 1 cups\n")
     done = farm.fuzz("replay", str(file), "shop:wire")
     assert done.code == 2
-    assert "this is no dialog: line 1 is no message" in done.line
+    assert "the input is not a message sequence: line 1 is not a message" in done.line
 
 
 def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
@@ -107,7 +107,7 @@ def test_a_run_goes_on_when_its_server_is_killed(farm: Farm) -> None:
 
     done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", until=kill_once)
     assert done.code == INTERRUPTED, done.stdout
-    assert "1 servers killed by somebody else, and started again" in done.stdout
+    assert "1 restarts of a server that was killed by another process" in done.stdout
     assert farm.crashes == {}
     assert farm.wait_until_alone(10) == []
 

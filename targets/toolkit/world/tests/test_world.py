@@ -363,7 +363,9 @@ def test_a_seed_gives_one_history_in_every_process() -> None:
 def test_the_example_of_the_manual_finds_its_bug() -> None:
     """A client that asks again because an answer is late is counted twice. To be short, it leaves
     closing its connections to Python."""
-    manual = (pathlib.Path(__file__).parents[1] / "README.md").read_text(encoding="utf-8")
+    manual = (pathlib.Path(__file__).parents[4] / "docs" / "simulation.md").read_text(
+        encoding="utf-8"
+    )
     names: dict[str, type] = {}
     exec(manual.partition("```python\n")[2].partition("```")[0], names)
     with pytest.raises(AssertionError):
