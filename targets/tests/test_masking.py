@@ -83,7 +83,7 @@ def test_settings_name_secrets_exceptions_and_server_passwords(
 @pytest.mark.parametrize(
     ("table", "complaint"),
     [
-        ('["A"]', "must be a table with mask, ignore"),
+        ('["A"]', "must be a table with the keys mask, ignore"),
         ('{masks = ["A"]}', "has the unknown key 'masks': use mask, ignore"),
         ('{mask = "A"}', "mask must be a list of names"),
         (f'{{ignore = ["A={VALUE}"]}}', "ignore must be a list of names"),

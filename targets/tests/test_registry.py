@@ -156,7 +156,7 @@ BROKEN = {
     "stray": (
         TARGET.format(summary="").replace('summary="a check"', 'summary="", subjects=("x",)'),
         "['x']",
-        "there are: sample",
+        "choose from sample",
     ),
     "named": (
         TARGET.format(summary="").replace('"sample":', '"Sam ple":'),
