@@ -1,4 +1,4 @@
-"""The program uv, which makes environments and installs packages."""
+"""Locates uv, the program that creates environments and installs packages."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fuzzfarm.targets.support.errors import MissingError
 
 
 def find_uv() -> str:
-    """Path of the uv program; MissingError when there is none."""
+    """Return the path of the uv program. Raise MissingError if it is not installed."""
     try:
         import uv
 
@@ -16,4 +16,6 @@ def find_uv() -> str:
     except (ImportError, FileNotFoundError) as error:
         if (found := shutil.which("uv")) is not None:
             return found
-        raise MissingError("this needs uv: pip install uv") from error
+        raise MissingError(
+            "this command needs uv, which is not installed: pip install uv"
+        ) from error
