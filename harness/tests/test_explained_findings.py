@@ -84,3 +84,30 @@ def test_only_an_exception_or_a_crash_is_called_a_bug(kind, is_bug):
     text = "\n".join(lines(found, "new"))
     assert "redis 8" in text
     assert ("a bug of" in text) == is_bug
+
+
+PROPERTY = """
+'Doubling.'
+from fuzzfarm import Property, Subject, Target, note
+
+TARGET = Target(
+    subjects={"own": Subject("builtins:object", "nothing", instrument=("values",))},
+    checks={"small": Property("values:strategy", "values:check", "doubles are small")},
+)
+
+def strategy():
+    from hypothesis import strategies
+    return strategies.just(21)
+
+def check(value, subject):
+    note("sent", 2 * value)
+    assert value < 0
+"""
+
+
+def test_a_hypothesis_test_case_shows_its_notes(tmp_path):
+    (tmp_path / "values").mkdir()
+    (tmp_path / "values" / "__init__.py").write_text(PROPERTY)
+    (tmp_path / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["values"]\n')
+    done = Farm(tmp_path / "home", tmp_path).fuzz("run", "values", "--executions", "3")
+    assert "    sent: 42\n" in done.stdout, done.stderr

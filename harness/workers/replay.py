@@ -155,7 +155,11 @@ def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes,
 
     def run(data: bytes, _subject: object) -> None:
         with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
-            case.tell(data, lambda item: write(item, program))
+            notes.record_with(lambda line: print(line, file=program))
+            try:
+                case.tell(data, lambda item: write(item, program))
+            finally:
+                notes.record_with(None)
 
     return run
 
