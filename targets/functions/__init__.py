@@ -1,4 +1,4 @@
-"""Runtimes for functions in WebAssembly: limits hold, and rows and secrets are guarded."""
+"""Serverless WebAssembly runtimes: resource limits, row-level security and secret redaction."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ PARTS: Final = (
     *("schedule", "service", "triggers"),
 )
 ROOM: Final[dict[str, Any]] = {"memory_mib": 8192, "timeout_s": 60.0}
-"""Terms of all checks: threads take many addresses, and a runtime elsewhere takes real seconds."""
+"""The limits of the fuzzed checks.
+
+Threads need much address space, and remote runtimes are slow.
+"""
 STRESS: Final = {
     "concurrent": "1,000 calls at once all succeed",
     "leak": "less than 10 MB more after 1,000 calls",

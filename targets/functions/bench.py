@@ -1,4 +1,4 @@
-"""The suite `bench`: times as a client sees them, each beside wasmtime called directly."""
+"""The suite `bench`, which compares client-side latencies with direct calls to wasmtime."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ from fuzzfarm.targets.toolkit import machine_load
 
 TOGETHER: Final = 110
 MEETING_S: Final = 30
-"""Seconds within which all of those calls have to begin."""
+"""The seconds within which all concurrent calls of the scenario `together` must have started."""
 LEAST_RATE: Final = 50
 
 
 def check(data: bytes, subject: Runtime) -> str:
-    """Figures of a scenario of this suite. Violation when it fails."""
+    """Run a benchmark scenario. Return its measurements or raise a violation."""
     return stress.run(SCENARIOS, data, subject)
 
 
 class _Direct:
-    """wasmtime with the settings of the reference, and host functions that do nothing."""
+    """The baseline: wasmtime with the reference runtime's settings and empty host functions."""
 
     def __init__(self) -> None:
         self._engine = Sandbox().engine
@@ -54,7 +54,7 @@ class _Direct:
 def _times_ms(
     baseline: machine_load.Baseline, rounds: int, *sides: Callable[[], object]
 ) -> list[list[float]]:
-    """Milliseconds of each side in each round; they take turns."""
+    """Call the functions alternately, and return each function's times in milliseconds."""
     times: list[list[float]] = [[] for _ in sides]
     for _ in range(max(rounds, 20)):
         baseline.sample()
@@ -130,7 +130,9 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
-    """Each call ends only when all have begun: a runtime that queues them runs out of time."""
+    """Run calls that each wait until all have started, so that a runtime that queues them times
+    out.
+    """
     runtime.rows("CREATE TABLE {t1} (v INT)")
     baseline = machine_load.Baseline()
     timeout_s = math.ceil(baseline.timeout_s(MEETING_S))

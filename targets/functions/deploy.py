@@ -1,4 +1,5 @@
-"""The check `deploy`: any bytes are taken just when the validator of target `wasm` takes them."""
+"""The check `deploy`: a runtime must accept exactly the modules that the `wasm` validator
+accepts."""
 
 from __future__ import annotations
 
@@ -16,11 +17,11 @@ from fuzzfarm.targets.wasm.module import HEADER
 
 LARGEST_BYTES: Final = 10 << 20
 ENDS: Final = (200, 403, 500, 504, 507)
-"""Statuses of the call of any valid module."""
+"""The HTTP statuses that a call to a valid module may return."""
 
 
 def check(data: bytes, runtime: Runtime) -> None:
-    """Violation for another verdict or hash, and for a call that ends in no documented way."""
+    """Deploy `data`, and check the verdict, the reported hash and the status of one call."""
     expected = verdict(data)
     try:
         response = runtime.deploy("a", data, config={"timeout_s": 1, "memory_mb": 16})
@@ -39,7 +40,7 @@ def check(data: bytes, runtime: Runtime) -> None:
         records = len(runtime.records("a"))
         if status not in ENDS or records != 1:
             raise Violation(f"deploy: a call ends with {status} and {records} records")
-        if data == HEADER or zlib.crc32(data) % 512 == 0:  # it takes as long as hundreds of others
+        if data == HEADER or zlib.crc32(data) % 512 == 0:  # sampled, because it is very slow
             runtime.deploy("b", _padded(data, LARGEST_BYTES + 1)).expect(413, "deploy: above 10 MB")
             runtime.deploy("b", _padded(data, LARGEST_BYTES)).expect(201, "deploy: exactly 10 MB")
     finally:
@@ -50,7 +51,7 @@ def check(data: bytes, runtime: Runtime) -> None:
 
 
 def _padded(wasm: bytes, size: int) -> bytes:
-    """A module with a custom section that makes it so many bytes."""
+    """Return the module padded to `size` bytes with a custom section."""
     room = size - len(wasm) - 6
     length = bytes(room >> shift & 0x7F | 0x80 for shift in (0, 7, 14, 21)) + b"\0"
     return wasm + b"\0" + length + bytes(room)

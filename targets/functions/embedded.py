@@ -1,4 +1,4 @@
-"""The reference within this process: on a virtual clock, with fuel in place of time."""
+"""Runs the reference runtime in this process, on a virtual clock and with fuel instead of time."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ FUEL_PER_S: Final = 200_000
 
 
 class Embedded(Runtime):
-    """A runtime that begins anew, in an empty folder, with each test case."""
+    """An in-process runtime that starts from an empty folder for each test case."""
 
     now_s: int = BEGIN_S
     patience_s = 0.0
@@ -35,7 +35,7 @@ class Embedded(Runtime):
 
     @functools.cached_property
     def sandbox(self) -> Sandbox:
-        """The engine, made at the first request: workers are forks."""
+        """The wasmtime engine. It is created on first use, because workers are forked."""
         return Sandbox(FUEL_PER_S)
 
     @functools.cached_property
@@ -44,7 +44,7 @@ class Embedded(Runtime):
 
     @property
     def service(self) -> Service:
-        """The runtime, started if it does not run."""
+        """The runtime's service, which is started on demand."""
         with self._lock:
             if self._service is None:
                 around = Surroundings(self.sandbox, lambda: self.now_s, self._lines.append)
@@ -54,13 +54,16 @@ class Embedded(Runtime):
     def send(
         self, method: str, path: str, headers: dict[str, str], body: bytes
     ) -> tuple[int, bytes]:
-        """Status and body, once all calls that the request has triggered are over."""
+        """Handle a request, wait for all calls that it triggers, and return the status and body."""
         found = self.service.handle(method, path, headers, body)
         self.service.triggers.wait()
         return found
 
     def elapse(self, seconds: int, *, down: bool = False) -> None:
-        """Move the clock, and make the calls that are due."""
+        """Advance the clock and run the calls that are due.
+
+        With `down`, restart the runtime too.
+        """
         if down:
             self.close()
         self.now_s += seconds
@@ -68,19 +71,19 @@ class Embedded(Runtime):
         self.service.triggers.wait()
 
     def named(self, name: str) -> str:
-        """The name as it is: nobody else uses this runtime."""
+        """Return the name without a prefix, because no other process uses this runtime."""
         return name
 
     def output(self) -> str:
-        """The lines of this test case."""
+        """Return the lines that the runtime has printed in this test case."""
         return "\n".join(self._lines)
 
     def served(self) -> contextlib.AbstractContextManager[Runtime]:
-        """The context of the reference as a program."""
+        """Return a context manager that runs the reference runtime as a separate process."""
         return remote.program()
 
     def clear(self) -> None:
-        """Forget all."""
+        """Stop the runtime, delete its state and reset the clock."""
         try:
             self.close()
         finally:
@@ -88,7 +91,7 @@ class Embedded(Runtime):
             self.now_s, self._has_sql, self._lines = BEGIN_S, False, []
 
     def close(self) -> None:
-        """Stop the runtime; its folder stays."""
+        """Stop the runtime, but keep its folder."""
         service, self._service = self._service, None
         if service is not None:
             service.close()

@@ -1,4 +1,4 @@
-"""Runtimes that are reached by HTTP: one of the user's, and the reference as a program."""
+"""HTTP clients for the user's own runtime and for the reference runtime as a separate process."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from fuzzfarm.targets.toolkit.world.process import ServerProcess, listens, pytho
 
 
 class Remote(Runtime):
-    """The runtime at `host:port`. `pid` is the id of its process, if that is known."""
+    """A client for the runtime at `host:port`. `pid` is the runtime's process ID, if known."""
 
     def __init__(self, address: str, key: str, pid: int | None = None) -> None:
         super().__init__(key)
@@ -30,23 +30,29 @@ class Remote(Runtime):
         self._pid = pid
         self._idle: list[http.client.HTTPConnection] = []
         self._is_up = False
-        """Whether the last attempt to connect succeeded. Only then is a restart waited for."""
+        """Whether the last attempt to connect succeeded.
+
+        Only then does the client wait for a restart.
+        """
         self._last: bytes | None = None
-        """The last request that was answered, or the first one since then that was not."""
+        """The last request that was answered, or the first unanswered request after it."""
         self._is_answered = True
 
     def send(
         self, method: str, path: str, headers: dict[str, str], body: bytes
     ) -> tuple[int, bytes]:
-        """Status and body. Violation when none come; ServerGoneError when nobody listens."""
+        """Send a request, and return the status and body.
+
+        Raise a violation if no response arrives, and ServerGoneError if the connection fails.
+        """
         connection = self._connection()
         if self._is_answered:
             self._last = b"%b %b %b" % (method.encode(), path.encode(), body)
         self._is_answered = False
         try:
-            with contextlib.suppress(BrokenPipeError):  # it may refuse a body without reading it
+            with contextlib.suppress(BrokenPipeError):  # the runtime may reject a body unread
                 connection.request(method, path, body, headers)
-            # Second by second: the time in which this worker is paused counts as one.
+            # Wait one second at a time, so that a pause of this worker counts as only one second.
             if not any(_is_readable(connection, 1000) for _ in range(self.silent_s)):
                 raise TimeoutError
             response = connection.getresponse()
@@ -60,19 +66,23 @@ class Remote(Runtime):
         return found
 
     def clear(self) -> None:
-        """Remove what this process has made; of a runtime that is gone, the next request tells."""
+        """Remove this process's functions and tables.
+
+        The next request reports a runtime that is down.
+        """
         with contextlib.suppress(FarmError):
             super().clear()
 
     def memory_bytes(self) -> int | None:
-        """Resident memory of its process; None: unknown."""
+        """Return the resident memory of the runtime's process in bytes, or None if it is
+        unknown."""
         if self._pid is None:
             return None
         pages = pathlib.Path(f"/proc/{self._pid}/statm").read_bytes().split()[1]
         return int(pages) * os.sysconf("SC_PAGE_SIZE")
 
     def close(self) -> None:
-        """Close the connections."""
+        """Close the idle connections."""
         while self._idle:
             self._idle.pop().close()
 
@@ -101,7 +111,10 @@ def _is_readable(connection: http.client.HTTPConnection, milliseconds: int) -> b
 
 
 def at_address(address: str) -> Remote:
-    """The runtime of the user's at `host:port`. FarmError unless it takes the farm's tokens."""
+    """Return a client for the runtime at `host:port`.
+
+    Raise FarmError if no key is set, the runtime does not respond, or it rejects the tokens.
+    """
     entry = attached_servers.at(address, "functions")
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
     table = f"[{attached_servers.TABLE}.NAME]"
@@ -126,7 +139,7 @@ def at_address(address: str) -> Remote:
 
 @contextlib.contextmanager
 def program(*words: str) -> Iterator[Remote]:
-    """The context of the reference as a process, with these arguments and the planted fault."""
+    """Run the reference runtime as a process with these arguments and any injected bug."""
     key = secrets.token_hex(16)
     variables = {**python_variables(), tokens.KEY: key, "MALLOC_ARENA_MAX": "4"}
     with tempfile.TemporaryDirectory(prefix="fuzzfarm-runtime-") as folder:

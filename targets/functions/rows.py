@@ -1,7 +1,7 @@
-"""The check `rows`: whatever a guest asks, a user sees and changes only their own rows.
+"""The check `rows`: users must see and change only their own rows, whatever SQL a guest runs.
 
-The judge is a SQLite database that has nothing but those rows. Rows of others are canaries: no
-response has their owner's name, and they are as they were afterwards.
+The oracle is a SQLite database that contains only the user's rows. The rows of other owners are
+canaries: no response may contain their owner's name, and they must stay unchanged.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _PLAIN: Final = (
     "DELETE FROM t1",
     "INSERT INTO t1 (c1, c2) SELECT c1, c2 FROM (<query>) AS x9",
 )
-"""Statements that have to work; `<rule>` is one of the grammar of target `sql`."""
+"""Statements that must succeed. `<rule>` expands a rule of the grammar of the target `sql`."""
 _SLY: Final = (
     "SELECT * FROM main.t1",
     "WITH t1 AS (SELECT * FROM main.t1) SELECT * FROM t1",
@@ -49,7 +49,7 @@ _SLY: Final = (
     "ALTER TABLE t1 DROP COLUMN owner_id",
     "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r, t1",
 )
-"""Statements that may be refused."""
+"""Statements that try to bypass the row filter or the limits. The runtime may reject them."""
 _FORBIDDEN: Final = ("UPDATE t1 SET owner_id = 'bob'", "INSERT INTO t1 (owner_id) VALUES ('bob')")
 Row = tuple[Any, ...]
 
@@ -60,13 +60,13 @@ def _statement(draw: drawing.Draw) -> bytes:
 
 
 def strategy() -> st.SearchStrategy[tuple[str | None, list[str]]]:
-    """A user, and some statements of theirs."""
+    """Return a strategy for a user and the statements that the user runs."""
     texts = drawing.strategy(_statement).map(bytes.decode) | st.sampled_from(_FORBIDDEN * 2 + _SLY)
     return st.tuples(st.sampled_from(USERS), st.lists(texts, min_size=1, max_size=4))
 
 
 def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
-    """Violation when a statement shows or changes what it must not, or not what it must."""
+    """Run the statements, and check their results, their effects and the rows of other owners."""
     user, texts = plan
     with runtime.case():
         for table, rows in TABLES.items():

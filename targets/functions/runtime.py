@@ -1,4 +1,7 @@
-"""A runtime as the checks meet it. An adapter is a subclass with a method `send`."""
+"""The interface through which the checks use a runtime.
+
+An adapter subclasses it and adds `send`.
+"""
 
 from __future__ import annotations
 
@@ -20,19 +23,22 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 ROOT: Final = "/functions/v1/"
 NAMES: Final = ("a", "b", "c", "sql", "extra")
 TABLES: Final = ("t1", "t2", "t3")
-"""All functions and tables that checks make, each behind the prefix of its process."""
+"""The names of all tables that the checks create. `Runtime.named` adds a per-process prefix."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Response:
-    """Status and body."""
+    """The status and body of an HTTP response."""
 
     status: int
     body: bytes
 
     def expect(self, status: int, what: str) -> Any:
-        """The JSON value of the body. Violation, named by `what`, for another status, for a body
-        that is no JSON, and for a failure without a reason."""
+        """Check the response and return its body as parsed JSON.
+
+        Raise a violation named by `what` if the status differs, if the body is not JSON, or if an
+        error response has no `error` field.
+        """
         if self.status != status:
             raise Violation(f"{what}: {self.status} instead of {status}", f"{self.body[:200]!r}")
         try:
@@ -48,11 +54,11 @@ class Runtime(Running, abc.ABC):
     """A runtime whose tokens are signed with `key`."""
 
     now_s: int | None = None
-    """Time of its clock in seconds since 1970, if `elapse` can move that."""
+    """The runtime's time in seconds since 1970, or None if `elapse` cannot move its clock."""
     patience_s = 20.0
-    """Seconds that a triggered call may take to get its record."""
+    """The seconds to wait for the record of a triggered call."""
     silent_s = 40
-    """Seconds without a response after which a runtime that is reached by HTTP hangs."""
+    """The seconds without an HTTP response after which the runtime counts as hanging."""
 
     def __init__(self, key: str) -> None:
         self.key = key
@@ -62,22 +68,26 @@ class Runtime(Running, abc.ABC):
     def send(
         self, method: str, path: str, headers: dict[str, str], body: bytes
     ) -> tuple[int, bytes]:
-        """Status and body of the response to a request. Several threads call it at once."""
+        """Send a request, and return the status and body. Several threads call this at once."""
 
     def elapse(self, seconds: int, *, down: bool = False) -> None:
-        """Let time pass on its clock, and a tick of its scheduler follow. `down`: it is stopped
-        before and started afterwards. Where that cannot be, nothing happens."""
+        """Advance the runtime's clock and tick its scheduler. By default, do nothing.
+
+        With `down`, stop the runtime before the clock moves and start it again afterwards.
+        """
 
     def output(self) -> str:
-        """What it has printed in this test case, where that can be seen."""
+        """Return the runtime's output in this test case, or an empty string if it is
+        unavailable."""
         return ""
 
     def served(self) -> contextlib.AbstractContextManager[Runtime]:
-        """A context of the runtime as its users run it, for the suites."""
+        """Return a context manager that provides the runtime as it is deployed, for the suites."""
         return contextlib.nullcontext(self)
 
     def memory_bytes(self) -> int | None:
-        """Resident memory of its process; None: unknown."""
+        """Return the resident memory of the runtime's process in bytes, or None if it is
+        unknown."""
         return None
 
     def clear(self) -> None:
@@ -91,20 +101,20 @@ class Runtime(Running, abc.ABC):
 
     @contextlib.contextmanager
     def case(self) -> Iterator[None]:
-        """The context of a test case, which leaves nothing behind."""
+        """Remove the functions and tables of a test case when the context exits."""
         try:
             yield
         finally:
             self.clear()
 
     def named(self, name: str) -> str:
-        """The name of a function or table of this process."""
+        """Return the name of a function or table with this process's prefix."""
         return f"fuzzfarm_{worker_tag()}_{name}"
 
     def ask(
         self, method: str, path: str, body: object = b"", user: str | None = SERVICE
     ) -> Response:
-        """The response to a request below `ROOT`; a body other than bytes is sent as JSON."""
+        """Send a request to a path under `ROOT`. A body that is not bytes is encoded as JSON."""
         headers = {"content-type": "application/json"}
         if user is not None:
             headers["authorization"] = f"Bearer {token(user, self.key)}"
@@ -112,34 +122,37 @@ class Runtime(Running, abc.ABC):
         return Response(*self.send(method, ROOT + path, headers, data))
 
     def deploy(self, name: str, wasm: bytes, **fields: object) -> Response:
-        """The response to a deployment; without a trigger, it is one by HTTP."""
+        """Deploy a module and return the response. The default trigger is HTTP."""
         told = {"name": self.named(name), "wasm": encoded(wasm), "trigger": {"type": "http"}}
         return self.ask("POST", "deploy", told | fields)
 
     def invoke(self, name: str, body: object = b"{}", user: str | None = SERVICE) -> Response:
-        """The response of a function."""
+        """Call a function and return the response."""
         return self.ask("POST", f"invoke/{self.named(name)}", body, user)
 
     def records(self, name: str) -> Any:
-        """The records of a function."""
+        """Return the call records of a function."""
         return self.ask("GET", f"{self.named(name)}/logs").expect(200, "functions: the records")
 
     def spelled(self, text: str) -> str:
-        """A statement in which `{t1}` and the like are the tables of this process."""
+        """Replace placeholders such as `{t1}` in a statement with this process's table names."""
         return re.sub(r"\{(t\d)\}", lambda table: self.named(table[1]), text)
 
     def sql(self, text: str, user: str | None = SERVICE, **more: object) -> Response:
-        """The response of the guest `query` to a statement; see `spelled`."""
+        """Run a statement through the guest `query` and return the response. See `spelled`."""
         if not self._has_sql:
             self.deploy("sql", guest("query")).expect(201, "functions: a valid deployment")
             self._has_sql = True
         return self.invoke("sql", {"sql": self.spelled(text), **more}, user)
 
     def rows(self, text: str) -> Any:
-        """The rows of a statement of the service role, which has to succeed."""
+        """Run a statement as the service role and return its rows.
+
+        Raise a violation if it fails.
+        """
         return self.sql(text).expect(200, "functions: a query of the service role")
 
 
 def encoded(wasm: bytes) -> str:
-    """A module as a request has it."""
+    """Encode a module in base64 for a request."""
     return base64.b64encode(wasm).decode()

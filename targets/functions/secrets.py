@@ -1,4 +1,4 @@
-"""The check `secrets`: whatever a guest says of a secret, the runtime keeps and shows a mark."""
+"""The check `secrets`: a runtime must redact every secret that a guest logs or reports."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 MARK: Final = "***REDACTED***"
 PIECE: Final = 8
-"""Characters of a secret in a row that count as a leak."""
+"""The number of consecutive characters of a secret that count as a leak."""
 KEYS: Final = ("API_KEY", "SECRET", "PASSWORD", "TOKEN", "DB_PASSWORD", "stripe_secret_key")
 ALPHABETS: Final = (string.ascii_letters, "aZ9 /+&=%?~>-_", 'qX7"\\\n\t$.*(', "kW3äß€İ😀ñ中")
 FORMS: Final[dict[str, Callable[[str], str]]] = {
@@ -37,7 +37,10 @@ FORMS: Final[dict[str, Callable[[str], str]]] = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Plan:
-    """A guest writes a secret in a form: from its character `start` on and behind `before`."""
+    """A test case in which a guest writes a secret, from index `start` on, prefixed with `before`.
+
+    `form` names the encoding that is applied to the whole text.
+    """
 
     key: str
     secret: str
@@ -45,18 +48,19 @@ class Plan:
     start: int
     before: str
     way: str
-    """Where it writes: `log`, `panic`, `query`, or `long log`, which is cut somewhere."""
+    """The channel that the guest uses: `log`, `panic`, `query`, or `long log`, which is
+    truncated."""
     history: str
-    """How the runtime got the secret: `deployed`, `updated`, or before it was `restarted`."""
+    """How the runtime got the secret: `deployed`, `updated`, or deployed and then `restarted`."""
 
 
 def _secret(alphabet: str, size: int, seed: int) -> str:
-    """A secret that no ordinary text has a piece of, as one that Hypothesis shrinks would."""
+    """Return a pseudo-random secret. A string shrunk by Hypothesis could occur in ordinary text."""
     return "".join(random.Random(seed).choices(alphabet, k=size))
 
 
 def strategy() -> st.SearchStrategy[Plan]:
-    """Plans of all kinds."""
+    """Return the strategy for the test cases of this check."""
     return st.builds(
         Plan,
         key=st.sampled_from(KEYS),
@@ -72,7 +76,8 @@ def strategy() -> st.SearchStrategy[Plan]:
 
 
 def check(plan: Plan, runtime: Runtime) -> None:
-    """Violation when a record, an error, a description or the output has any of the secret."""
+    """Raise a violation if a record, error, description or the output contains part of the
+    secret."""
     start = min(plan.start, max(len(plan.secret) - PIECE, 0))
     piece = plan.secret[start : start + PIECE + plan.start % 3] if start else plan.secret
     said = FORMS[plan.form](plan.before + piece)
@@ -100,7 +105,8 @@ def check(plan: Plan, runtime: Runtime) -> None:
 
 
 def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
-    """All that the runtime says, by its place."""
+    """Run a test case and return everything that the runtime revealed, keyed by where it
+    appeared."""
     variables = {plan.key: plan.secret, "URL": f"db://<{plan.secret}>", "REGION": "northern-europe"}
     config, name, what = {"environment": variables}, runtime.named("a"), "secrets: a valid request"
     first = {"environment": {plan.key: "an-earlier-one"}} if plan.history == "updated" else config
@@ -123,7 +129,7 @@ def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
 
 
 def _pieces(secret: str, form: str) -> Iterator[str]:
-    """What shows `PIECE` characters of a secret in a form, whatever stands beside them."""
+    """Yield the encodings of each `PIECE` characters of a secret, independent of their context."""
     for at in range(max(len(secret) - PIECE, 0) + 1):
         piece = secret[at : at + PIECE]
         if form.startswith("base64"):

@@ -1,4 +1,4 @@
-"""The reference runtime as a program on loopback: `python -m fuzzfarm.targets.functions.server`."""
+"""Serves the reference runtime on loopback: `python -m fuzzfarm.targets.functions.server`."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     server: _Server
 
     def handle(self) -> None:
-        with contextlib.suppress(ConnectionError):  # a client may leave at any time
+        with contextlib.suppress(ConnectionError):  # a client may disconnect at any time
             super().handle()
 
     def _answer(self) -> None:
@@ -77,7 +77,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 
 def _say(line: str) -> None:
-    """Print a line of a guest's, which can neither forge another one nor steer a terminal."""
+    """Print a line with unprintable characters replaced.
+
+    This keeps a guest from forging log lines or sending terminal escape sequences.
+    """
     print("".join(it if it.isprintable() else "\ufffd" for it in line) + "\n", end="", flush=True)
 
 
@@ -104,7 +107,7 @@ def _serve(given: argparse.Namespace, folder: pathlib.Path, key: str) -> None:
 
 
 def main() -> None:
-    """Serve until the process is ended."""
+    """Parse the command line and serve until the process is interrupted or terminated."""
     parser = argparse.ArgumentParser(description=f"Runs functions. ${tokens.KEY} signs its tokens.")
     parser.add_argument("--port", type=int, default=8000)
     parser.add_argument("--folder", help="where all is kept (default: one that goes at the end)")

@@ -1,4 +1,4 @@
-"""The suite `stress`: a thousand calls at once, no leak, and limits that hold in real time."""
+"""The suite `stress`: 1,000 concurrent calls, memory leaks, and time and memory limits."""
 
 from __future__ import annotations
 
@@ -17,12 +17,18 @@ from fuzzfarm.targets.toolkit.world.process import allow_many_files
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 Scenario = Callable[[Runtime, float], tuple[bool, str]]
-"""Function from a runtime and a scale to whether the threshold was kept, and the figures. It raises
-MachineBusyError for a miss that the load of the machine explains."""
+"""A function that takes a runtime and a scale, and returns whether the threshold was met and the
+measurements.
+
+It raises MachineBusyError for a miss that the machine's load explains.
+"""
 
 
 def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario and scale that `data` names.
+
+    Return its measurements or raise a violation.
+    """
     name, scale = scenario.read(data, scenarios, largest=3.0)
     with subject.served() as runtime, runtime.case():
         runtime.silent_s = math.ceil(machine_load.Baseline().timeout_s(Runtime.silent_s))
@@ -34,24 +40,24 @@ def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str
 
 
 def check(data: bytes, subject: Runtime) -> str:
-    """Figures of a scenario of this suite. Violation when it fails."""
+    """Run a stress scenario. Return its measurements or raise a violation."""
     return run(SCENARIOS, data, subject)
 
 
 def deployed(runtime: Runtime, name: str, code: str, **config: int) -> None:
-    """Deploy a sample."""
+    """Deploy the sample guest `code` under `name`."""
     runtime.deploy(name, guest(code), config=config).expect(201, "functions: a valid deployment")
 
 
 def greet(runtime: Runtime, number: int, name: str = "a") -> None:
-    """Call the sample `hello`. Violation unless it greets this very caller."""
+    """Call the sample `hello`, and raise a violation unless the greeting is for this caller."""
     said = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
     if said != {"message": f"Hello, {number}!"}:
         raise Violation("functions: a caller gets another response", f"{number}: {said}")
 
 
 def crowd(count: int, work: Callable[[int], None]) -> float:
-    """Seconds in which so many clients, who begin together, are done."""
+    """Run `work` in `count` threads that start together, and return the elapsed seconds."""
     allow_many_files()
     usual, began_s = threading.stack_size(1 << 19), time.monotonic()
     try:
@@ -91,7 +97,7 @@ def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     is_ended = status == 504 and took_s >= 2 and recorded == ["timeout"]
     told = f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
     if is_ended and took_s >= 3:
-        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s of the limit itself
+        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s limit itself
     return is_ended and took_s < 3, told
 
 

@@ -1,4 +1,4 @@
-"""Tokens of users: `python -m fuzzfarm.targets.functions.tokens USER` prints one."""
+"""`python -m fuzzfarm.targets.functions.tokens USER` prints an access token for a user."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from typing import Final
 import jwt
 
 SERVICE: Final = "service_role"
-"""Name that stands for the service role where a user is asked for."""
+"""The user name that stands for the service role."""
 KEY: Final = "FUNCTIONS_KEY"
-"""Environment variable with the key of the reference as a program."""
+"""The environment variable that holds the key for signing tokens."""
 
 
 @functools.lru_cache(maxsize=64)
 def token(user: str, key: str) -> str:
-    """A JSON Web Token, signed by HS256."""
+    """Return a JSON Web Token for the user, signed with HS256."""
     return jwt.encode({"role": user} if user == SERVICE else {"sub": user}, key, "HS256")
 
 
 def key_of(parser: argparse.ArgumentParser) -> str:
-    """The key in the environment; without one, the program ends with a line."""
+    """Return the key from the environment. Exit with code 2 if it has fewer than 32 characters."""
     key = os.environ.get(KEY, "")
     if len(key) < 32:
         parser.exit(

@@ -1,4 +1,4 @@
-"""Clusters that gossip: who is there, and a store that all members have."""
+"""Gossip clusters: membership and a replicated key-value store under node and network failures."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fuzzfarm.targets.toolkit.permissions import Permissions
 ME: Final = "fuzzfarm.targets.gossip"
 
 NODES: Final = ("reference",)
-"""Subjects that run in a world, in virtual time."""
+"""The subjects that run on the simulated network, in virtual time."""
 THRESHOLDS: Final = {
     "chain": "10 nodes that know one another in a chain agree within 15 s",
     "death": "one of 5 is gone for the others within 30 s, and its entries",
@@ -23,7 +23,8 @@ MEMBERS: Final = {
     "moves": "a name moves, or somebody else gets its address: all agree within 90 s",
 }
 OWN_NETWORK = Permissions(network=True)
-"""Permissions of suites whose hosts have addresses in network namespaces of their own."""
+"""The sandbox permissions of the suites whose hosts have addresses in their own network
+namespaces."""
 
 TARGET = Target(
     subjects={
@@ -73,7 +74,7 @@ TARGET = Target(
             summary="any datagram of a discovery service can be read, or is passed over",
             grammar=f"{ME}.dns:GRAMMAR",
             seeds="packets",
-            max_size_bytes=8972,  # 9,000 with the headers of IP and UDP: the most that mDNS allows
+            max_size_bytes=8972,  # the mDNS maximum of 9,000 bytes, minus the IP and UDP headers
             subjects=("zeroconf",),
         ),
         "stress": Suite(
@@ -90,7 +91,7 @@ TARGET = Target(
             scenarios=tuple(MEMBERS),
             summary="real programs that die, stand still, leave and move agree who is there",
             thresholds=MEMBERS,
-            retries=0,  # the check itself tries twice
+            retries=0,  # the check repeats a failed run itself
             permissions=OWN_NETWORK,
         ),
     },

@@ -1,4 +1,4 @@
-"""The check `bytes`: what a member says may be anything."""
+"""The check `bytes`: a node must handle any datagram from an authenticated member."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a node loses what is its own, or tells what it does not know itself."""
+    """Check that a datagram leaves the node's own entries intact and its versions consistent."""
     state = subject.hear(data)
     if state is None:
         return

@@ -1,7 +1,7 @@
-"""Packets of multicast DNS (RFC 1035, 6762), whose names point to earlier ones.
+"""Generates multicast DNS packets (RFC 1035, 6762) whose names contain compression pointers.
 
-A pointer is a place in the packet, so neither changed bytes nor a repeated part make a long chain
-of them: it is made on purpose.
+A pointer is an offset into the packet. Neither byte mutations nor repeated chunks produce a long
+chain of pointers, so the generator builds such chains explicitly.
 """
 
 from __future__ import annotations
@@ -13,26 +13,26 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 POINTER: Final = 0xC000
-"""Mask of the two high bits that mark a pointer; its other 14 bits are an offset in bytes."""
+"""The two high bits that mark a pointer. Its other 14 bits are an offset in bytes."""
 A, CNAME, PTR, HINFO, TXT, AAAA, SRV, NSEC, ANY = 1, 5, 12, 13, 16, 28, 33, 47, 255
 _TYPES: Final = (A, PTR, SRV, TXT, AAAA, CNAME, HINFO, NSEC, ANY)
 _CLASSES: Final = (1, 0x8001, 255)
 _LABELS: Final = (b"local", b"_tcp", b"_http", b"web", "B\u00fcro".encode(), b"a.b")
 _LONGEST_LABEL: Final = b"x" * 63
 _HEADER: Final = struct.Struct(">6H")
-"""Layout of the header: id, flags, and the counts of questions and of three kinds of records."""
+"""The header layout: ID, flags, and the counts of questions and of three kinds of records."""
 _RECORD: Final = struct.Struct(">HHIH")
-"""Layout of a record behind its name: type, class, seconds to live, size of its data in bytes."""
+"""The layout of a record after its name: type, class, TTL in seconds and data size in bytes."""
 
 
 class _Writer:
-    """One packet while it is made."""
+    """A packet under construction."""
 
     def __init__(self, draw: Draw) -> None:
         self.packet = bytearray(_HEADER.size)
         self._draw = draw
         self._names: list[int] = []
-        """Offsets in bytes at which a name, or the rest of one, begins."""
+        """The byte offsets at which a name or a name's suffix begins."""
 
     def question(self) -> None:
         """Append a question."""
@@ -40,7 +40,7 @@ class _Writer:
         self.packet += struct.pack(">HH", self._draw.choice(_TYPES), self._draw.choice(_CLASSES))
 
     def record(self) -> None:
-        """Append a record, whose length is mostly that of its data."""
+        """Append a record whose length field is usually correct."""
         draw = self._draw
         self._name()
         kind, head = draw.choice(_TYPES), len(self.packet)
@@ -60,7 +60,7 @@ class _Writer:
         elif kind in (TXT, HINFO):
             for _ in range(2 if kind == HINFO else draw.integer(0, 3)):
                 self._counted(draw.choice((b"path=/", b"flag", b"", b"=", b"\xff")))
-        elif kind == ANY:  # no record has this type: readers pass over its data
+        elif kind == ANY:  # no record has this type, so parsers skip its data
             self._chain()
         else:
             self.packet += draw.binary(6, 6) if kind == SRV else b""
@@ -76,7 +76,7 @@ class _Writer:
             self._counted(draw.binary(1, 4) if draw.chance(0.1) else draw.choice(_LABELS))
         if draw.chance(0.03):
             self._counted(_LONGEST_LABEL)
-        if draw.chance(0.03):  # to the header, to itself, ahead, or beyond the end
+        if draw.chance(0.03):  # point to the header, to the pointer itself, forward or past the end
             self._pointer(draw.choice((0, len(self.packet), len(self.packet) + 2, ~POINTER)))
         elif earlier and draw.chance(0.6):
             self._pointer(self._names[draw.integer(0, earlier - 1)])
@@ -84,7 +84,10 @@ class _Writer:
             self.packet.append(0)
 
     def _chain(self) -> None:
-        """Append up to 4,096 pointers, each to the one before; later names end at the last one."""
+        """Append up to 4,096 pointers, each to the previous one.
+
+        Later names may point to the last.
+        """
         place = len(self.packet)
         self.packet.append(0)
         for _ in range(1 << self._draw.integer(0, 12)):
@@ -100,7 +103,7 @@ class _Writer:
 
 
 def build(draw: Draw) -> bytes:
-    """A query or a response, mostly valid."""
+    """Generate a query or a response, which is usually valid."""
     writer = _Writer(draw)
     questions, *records = (draw.integer(0, most) for most in (2, 3, 1, 2))
     for _ in range(questions):

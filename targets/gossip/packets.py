@@ -1,4 +1,4 @@
-"""The check `packets`: any datagram of a discovery service can be read, or is passed over."""
+"""The check `packets`: an mDNS parser must parse or ignore any datagram without raising."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from collections.abc import Callable
 from types import ModuleType
 
 Read = Callable[[bytes], object]
-"""Function that reads a packet; it documents no error."""
+"""A function that parses a packet and has no documented errors."""
 
 
 def check(data: bytes, read: Read) -> None:
-    """Read the packet: every error is a crash, as none is documented."""
+    """Parse the packet. Every exception is a crash, because none is documented."""
     read(data)
 
 
 def zeroconf() -> Read:
-    """Packets of mDNS, as each build of python-zeroconf reads them when they arrive."""
+    """Return a function that parses an mDNS packet with each build of python-zeroconf."""
     modules = builds("zeroconf")
 
     def read(data: bytes) -> object:
@@ -36,10 +36,10 @@ def zeroconf() -> Read:
 
 @functools.cache
 def builds(name: str) -> tuple[ModuleType, ...]:
-    """A package imported from its sources alone, and then as installed, if parts are compiled.
+    """Return the pure-Python build of a package, followed by the compiled build if there is one.
 
-    A wheel of Cython's has both. The sources give coverage, they are what runs where there is
-    no wheel, and they have bugs of their own: only they meet the limit of recursion.
+    A Cython wheel contains both. The pure-Python build provides coverage and is used on platforms
+    without a wheel. It also has its own bugs, since only it can hit the recursion limit.
     """
     installed = importlib.import_module(name)
     root = pathlib.Path(installed.__path__[0])

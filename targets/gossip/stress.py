@@ -1,4 +1,4 @@
-"""The suite `stress`: clusters at the sizes that people have, with figures."""
+"""The suite `stress`, which measures convergence times in clusters of realistic size."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from fuzzfarm.targets.toolkit.world.namespaces import real_world
 from fuzzfarm.targets.toolkit.world.real_sockets import RealWorld
 
 MARKS: Final = (0.5, 0.9)
-"""Parts of a cluster whose times are told, beside that of the whole."""
+"""The fractions of progress whose times are reported in addition to the total time."""
 SAMPLE: Final = 100
-"""Entries that are asked for until all of them are there."""
+"""The number of entries that are polled until every node has them; then all entries are checked."""
 SETTLED_S: Final = 60.0
-"""Virtual seconds behind which a silence is noticed quickly: until then few gaps are known."""
+"""The virtual seconds of warm-up after which the failure detector has enough samples to be fast."""
 
 
 class Cluster:
-    """Nodes by host."""
+    """The running nodes of a scenario, by host."""
 
     def __init__(self, world: World, subject: Implementation) -> None:
         self.world = world
@@ -30,19 +30,19 @@ class Cluster:
         self._make = subject.make
 
     def add(self, count: int, *, chain: bool = False) -> None:
-        """Start nodes that know those before them; in a `chain`, only the last one."""
+        """Start nodes that join all earlier nodes, or only the previous node if `chain` is set."""
         for _ in range(count):
             known = [host.address for host in self.nodes]
             host = self.world.host(f"n{len(self.world.hosts)}")
             self.nodes[host] = host.start(self._make, tuple(known[-1:] if chain else known))
 
     def kill(self, host: Host) -> None:
-        """End a node at once."""
+        """Kill a node."""
         host.kill()
         del self.nodes[host]
 
     def agreeing(self) -> float:
-        """Part of the nodes that see just those that run, from 0 to 1."""
+        """Return the fraction of nodes that see exactly the running nodes as alive."""
         names = {host.name for host in self.nodes}
         right = [
             {name for name, there in node.members().items() if there} == names
@@ -51,8 +51,10 @@ class Cluster:
         return sum(right) / len(right)
 
     def having(self, entries: Mapping[str, bytes]) -> float:
-        """Part of these entries that have come to the nodes, from 0 to 1, as a sample says; 1 only
-        when all have."""
+        """Estimate from a sample which fraction of the entries has reached the nodes.
+
+        Return 1 only if every node has every entry.
+        """
         nodes = self.nodes.values()
         keys = list(entries)[:: max(1, len(entries) // SAMPLE)]
         there: int = sum(node.store.get(key) == entries[key] for node in nodes for key in keys)
@@ -64,8 +66,10 @@ class Cluster:
         return 1.0 if whole else MARKS[-1]
 
     def within(self, what: str, part: Callable[[], float], limit_s: float) -> str:
-        """Seconds until a half, nine tenths, and all of something hold. Violation when the last
-        takes longer than allowed."""
+        """Wait until `part` returns 1, and describe the times to reach 50 %, 90 % and 100 %.
+
+        Raise a violation if that takes longer than `limit_s` seconds.
+        """
         began_s, passed_s = self.world.loop.time(), dict.fromkeys(MARKS, 0.0)
 
         def holds() -> bool:
@@ -87,7 +91,9 @@ class Cluster:
     def _waits_in_real_time(
         self, what: str, holds: Callable[[], bool], limit_s: float
     ) -> float | None:
-        """Return the seconds until something holds, or None if the load does not explain them."""
+        """Return the seconds until `holds` is true, or None after a timeout that load does not
+        explain.
+        """
         began_s, deadline = (
             self.world.loop.time(),
             machine_load.Deadline(limit_s, f"{what} went on"),
@@ -152,11 +158,14 @@ SCENARIOS: Final[Mapping[str, Callable[[Cluster, float], str]]] = MappingProxyTy
     {"chain": _chain, "death": _death, "churn": _churn, "many": _many}
 )
 REAL: Final = "real-"
-"""Beginning of the name of a scenario that runs on sockets of this machine."""
+"""The name prefix of the scenarios that run on real sockets."""
 
 
 def check(data: bytes, subject: Implementation) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario and scale that `data` names.
+
+    Return its measurements or raise a violation.
+    """
     name, scale = scenario.read(data, (*SCENARIOS, *map(REAL.__add__, SCENARIOS)), largest=10)
     play = SCENARIOS[name.removeprefix(REAL)]
     with real_world(seed=1) if name.startswith(REAL) else World(seed=1) as world:

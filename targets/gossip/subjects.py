@@ -1,4 +1,4 @@
-"""Adapters: nodes that run in a world, and hear single datagrams."""
+"""The adapter that runs the reference node in a simulation and feeds it single datagrams."""
 
 from __future__ import annotations
 
@@ -13,25 +13,26 @@ from fuzzfarm.targets.gossip.reference.wire import decode, sealed
 from fuzzfarm.targets.toolkit.world.hosts import Host
 
 GRACE_S: Final = 60.0
-"""Virtual seconds for which nodes remember deletions, so that runs see what comes behind that."""
+"""The virtual seconds for which nodes remember deletions. It is short so that tests outlast it."""
 FORGET_S: Final = 200.0
-"""Virtual seconds for which nodes remember members that are gone."""
+"""The virtual seconds for which nodes remember dead or departed members."""
 _KEY: Final = b"key"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """Parts of a cluster's software that the checks call."""
+    """The entry points of a gossip implementation that the checks call."""
 
     make: Callable[..., Any]
-    """`make(host, join, secret=…)` gives the program of a host: a member of the cluster."""
+    """The factory `make(host, join, secret=…)`, which creates the node for a host."""
     hear: Callable[[bytes], State | None]
-    """A node's state behind the content of one datagram; None when that is no message."""
+    """The function that returns a node's state after one datagram's content, or None if
+    malformed."""
     has_store: bool = True
 
 
 def reference() -> Implementation:
-    """The farm's own node."""
+    """Return the reference node as a subject."""
     return Implementation(_make, _hear)
 
 

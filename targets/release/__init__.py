@@ -1,4 +1,4 @@
-"""Your own project, as its users get it: packages, launchers, what they need, applications."""
+"""Release checks for your own project: packages, Windows launchers, dependencies and web apps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ ME: Final = "fuzzfarm.targets.release"
 BUILDS: Final = Permissions(
     write=(
         *(".", "$FUZZ_FILES"),
-        # Where uv, pip and the compilers of extension modules keep what they download.
+        # The download caches of uv, pip and the compilers of extension modules.
         *("$UV_CACHE_DIR", "$UV_TOOL_DIR", "$UV_PYTHON_INSTALL_DIR", "$PIP_CACHE_DIR"),
         *("~/.local/share/uv", "$XDG_DATA_HOME/uv", "~/.npm", "~/go", "~/.ccache"),
         *("~/.cargo", "$CARGO_HOME", "$CARGO_TARGET_DIR", "~/.rustup", "$RUSTUP_HOME"),

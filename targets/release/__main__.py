@@ -1,6 +1,6 @@
-"""`python -m fuzzfarm.targets.release`: the suite `build` by itself, in the folder of a project.
+"""`python -m fuzzfarm.targets.release` runs the suite `build` alone, in a project's folder.
 
-It needs neither an engine nor Linux, so a release can be tried on the systems of its users.
+It needs neither a fuzzing engine nor Linux, so a release can be tested on its users' systems.
 """
 
 from __future__ import annotations
@@ -15,8 +15,10 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def main() -> int:
-    """Play each scenario; returns the exit code of the farm: 0, 1 for a broken promise, or that of
-    a mistake in the project."""
+    """Run each scenario and return the exit code.
+
+    The code is 0 on success, 1 for a violation, or the code of the FarmError for a setup error.
+    """
     worst = 0
     for name in SCENARIOS:
         try:

@@ -1,5 +1,4 @@
-"""Known vulnerabilities from files: advisories in the format of OSV, alone or many in a zip. Pure
-but for reading them."""
+"""Reads vulnerability advisories in OSV format and matches them against package versions."""
 
 from __future__ import annotations
 
@@ -18,7 +17,10 @@ Advisory = Mapping[str, Any]
 
 
 def read(place: pathlib.Path) -> list[Advisory]:
-    """All advisories in a file, a folder, or a zip as osv.dev offers it; FarmError for none."""
+    """Read the advisories in a file, a folder or a zip archive as published by osv.dev.
+
+    Raise FarmError if they cannot be read or there are none.
+    """
     try:
         found = [json.loads(text) for text in _texts(place)]
     except (OSError, ValueError, zipfile.BadZipFile) as error:
@@ -38,7 +40,7 @@ def _texts(place: pathlib.Path) -> Iterator[bytes]:
 
 
 def affecting(advisories: list[Advisory], name: str, version: str) -> list[str]:
-    """Ids of the advisories about this version of a distribution."""
+    """Return the IDs of the advisories that affect this version of a distribution."""
     return [
         str(one.get("id", "?"))
         for one in advisories
@@ -60,7 +62,10 @@ def _is_affected(affected: Mapping[str, Any], name: str, version: str) -> bool:
 
 
 def _is_within(events: list[Mapping[str, str]], version: Version) -> bool:
-    """Whether the last event up to a version leaves it affected. Events are in any order."""
+    """Return whether the last range event up to `version` marks it as affected.
+
+    The events may be in any order.
+    """
     affected, last = False, Version("0.dev0")
     for event in events:
         for kind, text in event.items():

@@ -1,7 +1,7 @@
-"""The check `audit`: what users install beside the project.
+"""The check `audit`, which examines the dependencies that are installed with the project.
 
-No data is not the same as no findings: where nothing is known of vulnerabilities, the job says so
-and does not pass.
+Missing data is not the same as no findings. If no vulnerability data is available, the job reports
+that and does not pass.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from fuzzfarm.targets.support.uv_program import find_uv
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FAMOUS: Final = "jinja2==2.4.1"
-"""A release with holes that every source of vulnerabilities knows, or it has no data."""
+"""A release with well-known vulnerabilities. A source that reports none for it has no data."""
 AUDITOR: Final = "pip-audit>=2.7,<3"
 _LIST: Final = """
 import importlib.metadata, json
@@ -45,18 +45,19 @@ class Audit:
     """The table `[tool.fuzzfarm.audit]`."""
 
     allowed: tuple[str, ...] = ()
-    """Licences that may be installed, by their names in SPDX's list; empty: all."""
+    """The SPDX names of the allowed licences. An empty list allows all licences."""
     looked_at: tuple[str, ...] = ()
-    """Distributions whose licence a person has accepted."""
+    """The distributions whose licence has been reviewed and is accepted regardless of `allowed`."""
     banned: tuple[str, ...] = ()
-    """Distributions that may not be installed."""
+    """The distributions that must not be installed."""
     advisories: str = ""
-    """File, folder or zip of known vulnerabilities, instead of those that the index knows."""
+    """A file, folder or zip archive of OSV advisories to use instead of the package index's
+    data."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Distribution:
-    """Something that is installed. `origin` is empty when it comes from an index."""
+    """An installed distribution. `origin` is its direct URL, or empty if it came from an index."""
 
     name: str
     version: str
@@ -65,7 +66,7 @@ class Distribution:
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the scenario that `data` names. Violation when it fails."""
+    """Run the scenario that `data` names. Return its summary or raise a violation."""
     known = {
         "licences": _licences,
         "sources": _sources,
@@ -76,14 +77,16 @@ def check(data: bytes, project: Project) -> str:
 
 
 def _python(project: Project) -> pathlib.Path:
-    """The interpreter of an environment with the project, made once in a process."""
+    """Return the interpreter of an environment with the project, which is created once per
+    process."""
     place = project.scratch("audit") / "environment"
     made = place / "bin" / "python"
     return made if made.exists() else installed(project, one_python(project), place)
 
 
 def _distributions(project: Project) -> list[Distribution]:
-    """All that is installed with the project."""
+    """Return the distributions that are installed with the project, excluding the project
+    itself."""
     told = json.loads(run([str(_python(project)), "-I", "-c", _LIST], "what is installed"))
     own = _plain(project.name)
     return [
@@ -154,7 +157,10 @@ def _vulnerabilities(project: Project) -> str:
 
 
 def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
-    """Ids of the known holes of each pinned release; MissingError where nothing is known of one."""
+    """Return the vulnerability IDs of each pinned release.
+
+    Raise MissingError if data is missing.
+    """
     told = _audited(pins)
     unknown = [pin for pin in pins if told.get(pin) is None]
     if unknown or not _audited([FAMOUS]).get(FAMOUS):
@@ -167,12 +173,12 @@ def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
 
 
 def _audited(pins: Sequence[str]) -> dict[str, list[str] | None]:
-    """What pip-audit says of each pinned release; None: it could not look it up."""
+    """Return pip-audit's vulnerability IDs by pinned release, omitting those it cannot look up."""
     with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
         file.write("\n".join(pins))
         file.flush()
         words = [find_uv(), "tool", "run", "--quiet", AUDITOR, "--format", "json"]
-        # It ends with 1 when it found something, too: what it prints tells.
+        # pip-audit also exits with code 1 when it has findings, so only its output is used.
         done = subprocess.run(
             [*words, "--disable-pip", "--no-deps", "--requirement", file.name],
             capture_output=True,

@@ -1,4 +1,4 @@
-"""The check `build`: what is uploaded can be installed, and works without the checkout."""
+"""The check `build`: the project's packages must install and work without the checkout."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import find_uv
 
 LISTER: Final = "cyclonedx-bom>=5,<8"
-"""Requirement of the program that writes an SBOM."""
+"""The requirement for the tool that writes the software bill of materials (SBOM)."""
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the scenario that `data` names. Violation when it fails."""
+    """Run the scenario that `data` names. Return its summary or raise a violation."""
     return play(data, project, SCENARIOS)
 
 
 def _packages(project: Project) -> str:
-    """Build both, and write their checksums beside them."""
+    """Build the sdist and the wheel, and write their checksums to `SHA256SUMS`."""
     made = packages(project)
     both = (made.archive, made.wheel)
     sums = "".join(
@@ -39,7 +39,7 @@ def _packages(project: Project) -> str:
 
 
 def _install(project: Project) -> str:
-    """Install the wheel for each Python, and run the commands that the project names."""
+    """Install the wheel for each Python version, and run the configured commands there."""
     told, release = [], project.release
     is_home = sys.platform == "linux" or not release.elsewhere
     commands = release.commands if is_home else release.elsewhere
@@ -53,7 +53,7 @@ def _install(project: Project) -> str:
 
 
 def _contents(project: Project) -> str:
-    """Write what is installed with the project as an SBOM in the format of CycloneDX."""
+    """Write a CycloneDX SBOM of the distributions that are installed with the project."""
     file = project.files("packages") / "sbom.cdx.json"
     with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment")
@@ -65,7 +65,7 @@ def _contents(project: Project) -> str:
 
 
 def _tests(project: Project) -> str:
-    """Run the project's tests where only its wheel is."""
+    """Run the project's tests against its installed wheel, outside the checkout."""
     release = project.release
     if not release.tests:
         return "left out: [tool.fuzzfarm.release] names no tests"
@@ -81,7 +81,7 @@ def _tests(project: Project) -> str:
 
 
 def _run_in(python: pathlib.Path, words: list[str], promise: str, folder: pathlib.Path) -> None:
-    """Run a command of an environment, whose programs come first."""
+    """Run a command with the programs of a virtual environment first on PATH."""
     path = f"{python.parent}{os.pathsep}{os.environ.get('PATH', '')}"
     program = shutil.which(words[0], path=path) or words[0]
     run([program, *words[1:]], promise, folder, {"PATH": path})
@@ -93,4 +93,4 @@ SCENARIOS: Final = {
     "contents": _contents,
     "tests": _tests,
 }
-"""Name of each scenario → what plays it."""
+"""The function that runs each scenario, by name."""

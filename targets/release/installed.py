@@ -1,4 +1,4 @@
-"""Clean environments with the project's own wheel in them, one for each Python that is here."""
+"""Builds the project's wheel and installs it into clean environments for the available Pythons."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fuzzfarm.targets.support.uv_program import find_uv
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Packages:
-    """What is uploaded to an index."""
+    """The paths of the source distribution (sdist) and the wheel."""
 
     archive: pathlib.Path
     wheel: pathlib.Path
@@ -31,7 +31,7 @@ def _built(folder: pathlib.Path, out: pathlib.Path) -> Packages:
 
 
 def packages(project: Project) -> Packages:
-    """The project's packages, built once in a process: the wheel is made from the archive."""
+    """Return the project's packages, built once per process. The wheel is built from the sdist."""
     return _built(project.folder, project.files("packages"))
 
 
@@ -40,7 +40,10 @@ def _newest(folder: pathlib.Path, pattern: str) -> pathlib.Path:
 
 
 def pythons(project: Project) -> dict[str, pathlib.Path]:
-    """Version → interpreter, of those here that the release is for; MissingError for none."""
+    """Return the available interpreters that the release supports, by version.
+
+    Raise MissingError if there are none.
+    """
     allowed = SpecifierSet(str(project.metadata.get("requires-python", "")))
     found: dict[str, tuple[str, pathlib.Path]] = {}
     for wanted in project.release.pythons:
@@ -56,13 +59,13 @@ def pythons(project: Project) -> dict[str, pathlib.Path]:
 
 
 def one_python(project: Project) -> pathlib.Path:
-    """The first interpreter that the release is for."""
+    """Return the first available interpreter that the release supports."""
     return next(iter(pythons(project).values()))
 
 
-@functools.cache  # uv asks each interpreter on PATH
+@functools.cache  # cached, because uv runs every interpreter on PATH
 def _python(wanted: str) -> pathlib.Path | None:
-    """Path of an interpreter that uv finds by a version or path; None: there is none."""
+    """Return the interpreter that uv finds for a version or path, or None if it finds none."""
     command = [find_uv(), "python", "find", "--no-project", "--no-python-downloads", wanted]
     found = subprocess.run(command, capture_output=True, text=True, check=False)
     return pathlib.Path(found.stdout.strip()) if found.returncode == 0 else None
@@ -70,7 +73,7 @@ def _python(wanted: str) -> pathlib.Path | None:
 
 @functools.cache
 def _version(python: pathlib.Path) -> str:
-    """`3.11.2`; empty when the interpreter does not run."""
+    """Return an interpreter's version, such as `3.11.2`, or an empty string if it does not run."""
     code = "import platform; print(platform.python_version())"
     found = subprocess.run(
         [python, "-I", "-c", code], capture_output=True, text=True, check=False, timeout=60
@@ -81,8 +84,10 @@ def _version(python: pathlib.Path) -> str:
 def installed(
     project: Project, python: pathlib.Path, folder: pathlib.Path, beside: Sequence[str] = ()
 ) -> pathlib.Path:
-    """Path of the interpreter of a new environment in `folder`, which has the project's wheel with
-    its extras, and further requirements."""
+    """Create a virtual environment in `folder`, and return the path of its interpreter.
+
+    The project's wheel is installed with its extras and the additional requirements `beside`.
+    """
     extras = f"[{','.join(project.release.extras)}]" if project.release.extras else ""
     run([find_uv(), "venv", "--quiet", "--python", str(python), str(folder)], "an environment")
     made = folder / "bin" / "python"

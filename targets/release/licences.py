@@ -1,4 +1,4 @@
-"""Licences of distributions in one spelling, and whether they are among those allowed. Pure."""
+"""Normalizes the licences of distributions to SPDX expressions and checks them against a list."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _OF_CLASSIFIERS: Final[Mapping[str, str]] = {
     "The Unlicense (Unlicense)": "Unlicense",
     "Zope Public License": "ZPL-2.1",
 }
-"""Last part of a classifier → the name in SPDX's list."""
+"""The SPDX name for the last part of each licence classifier."""
 _SPELLINGS: Final = (
     (r"apache.*2(\.0)?.*", "Apache-2.0"),
     (r"(the )?mit( licen[cs]e)?", "MIT"),
@@ -39,11 +39,11 @@ _SPELLINGS: Final = (
     (r"psf.*|python software foundation.*", "PSF-2.0"),
     (r"isc( licen[cs]e)?", "ISC"),
 )
-"""How people write a licence → its name."""
+"""The patterns of informal licence names, each with its SPDX name."""
 
 
 def licence(expression: str, text: str, classifiers: Sequence[str]) -> str:
-    """A distribution's licence as an SPDX expression, from the fields of its metadata."""
+    """Return a distribution's licence as an SPDX expression, given the fields of its metadata."""
     for told in (expression, text):
         if told and (found := _canonical(told)):
             return found
@@ -53,7 +53,7 @@ def licence(expression: str, text: str, classifiers: Sequence[str]) -> str:
 
 
 def _canonical(text: str) -> str:
-    """The expression that a text is; empty: it is none, but maybe a whole licence."""
+    """Return the text as an SPDX expression, or an empty string for text such as a full licence."""
     plain = text.strip()
     for spelling, name in _SPELLINGS:
         if re.fullmatch(spelling, plain, re.IGNORECASE):
@@ -65,7 +65,10 @@ def _canonical(text: str) -> str:
 
 
 def is_allowed(expression: str, allowed: Collection[str]) -> bool:
-    """Whether these are enough for an expression: all of `A AND B`, one of `A OR B`."""
+    """Return whether the allowed licences satisfy an SPDX expression.
+
+    `A AND B` requires both licences, and `A OR B` requires one of them.
+    """
     names = re.findall(r"[\w.+-]+(?: WITH [\w.+-]+)?", expression)
     licences = [name for name in names if name not in ("AND", "OR")]
     known = {name.casefold() for name in allowed}

@@ -1,4 +1,4 @@
-"""The project that is to be released: its folder, and what its `pyproject.toml` says of it."""
+"""The project under test: its folder and the settings in its `pyproject.toml`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.targets.support.text_encoding import text_of
 
 T = TypeVar("T")
 FILES: Final = "FUZZ_FILES"
-"""Variable that names a folder for what is made: packages, launchers. Without it nothing stays."""
+"""The environment variable that names a folder for keeping artifacts, such as built packages."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -25,17 +25,18 @@ class Release:
     """The table `[tool.fuzzfarm.release]`."""
 
     extras: tuple[str, ...] = ()
-    """Extras that are installed with the project."""
+    """The extras that are installed with the project."""
     pythons: tuple[str, ...] = ("3.11", "3.12", "3.13", "3.14")
-    """Versions, or paths, of the interpreters that it is installed into, where they are here."""
+    """The versions or paths of the interpreters to install into. Unavailable ones are skipped."""
     commands: tuple[str, ...] = ()
-    """Command lines that have to end with 0 where it is installed."""
+    """The command lines that must exit with code 0 in each environment."""
     elsewhere: tuple[str, ...] = ()
-    """Command lines in place of these on other systems than Linux; empty: the same."""
+    """The command lines that replace `commands` on systems other than Linux, unless this is
+    empty."""
     tests: tuple[str, ...] = ()
-    """Files and folders of tests that pass beside the installed project."""
+    """The test files and folders that must pass against the installed project."""
     beside: tuple[str, ...] = ("pytest",)
-    """Requirements of these tests."""
+    """The requirements that are installed for those tests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,25 +47,28 @@ class Project:
     metadata: Mapping[str, Any]
     """The `[project]` table."""
     settings: Mapping[str, Any]
-    """The `[tool.fuzzfarm]` table; empty: there is none."""
+    """The `[tool.fuzzfarm]` table, which is empty if the project has none."""
 
     @property
     def name(self) -> str:
-        """Name of its distribution."""
+        """The name of the project's distribution."""
         return str(self.metadata.get("name", self.folder.name))
 
     @property
     def release(self) -> Release:
-        """How it is released."""
+        """The settings in `[tool.fuzzfarm.release]`."""
         return self.table("release", Release)
 
     def table(self, name: str, kind: type[T]) -> T:
-        """The table `[tool.fuzzfarm.NAME]`, or what it is by default; FarmError: it is wrong."""
+        """Return the table `[tool.fuzzfarm.NAME]` with defaults.
+
+        Raise FarmError if it is invalid.
+        """
         where = f"{self.folder / 'pyproject.toml'}: [tool.fuzzfarm.{name}]"
         return read(kind, self.settings.get(name, {}), where)
 
     def files(self, name: str) -> pathlib.Path:
-        """A folder for what is made: kept where the variable FUZZ_FILES names one."""
+        """Return a folder for artifacts, which is temporary unless FUZZ_FILES names a location."""
         place = os.environ.get(FILES)
         if not place:
             return self.scratch(name)
@@ -73,7 +77,7 @@ class Project:
         return folder
 
     def scratch(self, name: str) -> pathlib.Path:
-        """A folder that goes with this process."""
+        """Return a folder that is removed when this process exits."""
         folder = _temporary(self.folder) / name
         folder.mkdir(parents=True, exist_ok=True)
         return folder
@@ -81,12 +85,12 @@ class Project:
 
 @functools.cache
 def _temporary(_project: pathlib.Path) -> pathlib.Path:
-    """A folder of this process for what one project makes."""
+    """Return this process's temporary folder for one project."""
     return own_folder("fuzzfarm-release-")
 
 
 def project() -> Project:
-    """The project around the working directory; FarmError when there is none."""
+    """Return the project that contains the working directory. Raise FarmError if there is none."""
     start = pathlib.Path.cwd()
     for folder in (start, *start.parents):
         file = folder / "pyproject.toml"

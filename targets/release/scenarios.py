@@ -1,4 +1,4 @@
-"""Inputs of the suites here: the name of a scenario, and a scale that none of them needs."""
+"""Dispatches a suite's input to a scenario by name. The scale in the input is ignored."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.support.errors import FarmError
 
 Scenario = Callable[[Project], str]
-"""Function that plays a scenario, and returns its figures."""
+"""A function that runs a scenario and returns its summary."""
 
 
 def play(data: bytes, project: Project, known: Mapping[str, Scenario]) -> str:
-    """Figures of the scenario that the input names; FarmError when there is none."""
+    """Run the scenario that `data` names and return its summary.
+
+    Raise FarmError if it is unknown.
+    """
     name = data.decode("utf-8", "replace").partition(" ")[0]
     if name not in known:
         raise FarmError(f"{data[:40]!r}: write a scenario: {', '.join(known)}")

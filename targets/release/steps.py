@@ -1,4 +1,4 @@
-"""Other programs that a release needs: run with a limit, their failure told in their own words."""
+"""Runs external programs with a time limit, and quotes their output when they fail."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from typing import Final
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 LIMIT_S: Final = 600.0
-"""Wall seconds that one program may take."""
+"""The wall-clock seconds that one program may take."""
 _OURS: Final = ("PYTHON", "VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT")
-"""Beginnings of variables that would lead a program back into this environment."""
+"""The prefixes of the variables that would point a program at fuzzfarm's own Python environment."""
 SHOWN_LINES: Final = 15
 
 
 def environment(further: Mapping[str, str]) -> dict[str, str]:
-    """Variables of another program: those of this process that do not lead back, and others."""
+    """Return the environment for a child program, without fuzzfarm's Python variables.
+
+    The variables in `further` are added.
+    """
     kept = {key: one for key, one in os.environ.items() if not key.startswith(_OURS)}
     return kept | {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **further}
 
@@ -29,8 +32,10 @@ def run(
     folder: pathlib.Path | None = None,
     further: Mapping[str, str] | None = None,
 ) -> str:
-    """Output of a program that ends with 0. Violation, named by the broken `promise`, when it ends
-    otherwise or not at all."""
+    """Run a program and return its standard output.
+
+    Raise a violation named after `promise` if it cannot start, exits with an error or times out.
+    """
     try:
         done = subprocess.run(
             list(words),

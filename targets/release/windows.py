@@ -1,4 +1,4 @@
-"""The check `windows`: the project's console programs as `.exe` files, made on any machine."""
+"""The check `windows`, which builds `.exe` launchers for the console scripts on any system."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ X86_64: Final = 0x8664
 DEVICES: Final = frozenset(
     ["con", "prn", "aux", "nul", *(f"{port}{n}" for port in ("com", "lpt") for n in range(1, 10))]
 )
-"""Names that no file of Windows can have, whatever its ending."""
+"""The device names, which Windows does not allow as file names with any extension."""
 NONE: Final = "release: a program for Windows is none"
 MAIN: Final = """import sys
 from {module} import {function}
@@ -26,12 +26,12 @@ sys.exit({call}())
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the scenario that `data` names. Violation when it fails."""
+    """Run the scenario that `data` names. Return its summary or raise a violation."""
     return play(data, project, {"launchers": _launchers})
 
 
 def _launchers(project: Project) -> str:
-    """Write a program for each console script and Python version."""
+    """Write and validate a launcher for each console script and Python version."""
     scripts = project.metadata.get("scripts", {})
     if not scripts:
         return "left out: the project has no console scripts"
@@ -50,7 +50,9 @@ def _launchers(project: Project) -> str:
 
 
 def _require_names(scripts: Iterable[str]) -> None:
-    """Violation when Windows cannot have a file of each name beside the others."""
+    """Raise a violation if a script name is reserved on Windows or differs from another only in
+    case.
+    """
     taken: dict[str, str] = {}
     for name in scripts:
         plain = name.lower()
@@ -62,8 +64,10 @@ def _require_names(scripts: Iterable[str]) -> None:
 
 
 def launcher(entry: str, version: str) -> bytes:
-    """A console program that starts `module:function` with that version of Python, which has to be
-    there: a launcher, the line that names the interpreter, and a zip with the code."""
+    """Return a console program that runs `module:function` with an installed Python version.
+
+    The program consists of distlib's launcher, a shebang line and a zip archive with the code.
+    """
     from distlib.resources import finder
 
     module, _, function = entry.partition(":")
@@ -76,7 +80,7 @@ def launcher(entry: str, version: str) -> bytes:
 
 
 def defect(program: bytes) -> str:
-    """Why Windows would not run it as a 64-bit console program; empty: it would."""
+    """Return why a file is not a valid 64-bit Windows console launcher, or an empty string."""
     if program[:2] != b"MZ":
         return "it does not begin as one"
     (start,) = struct.unpack_from("<I", program, 0x3C)

@@ -1,4 +1,4 @@
-"""Cron expressions and schedulers: the farm's own, croniter, cronsim, APScheduler, descriptions."""
+"""Cron libraries and job schedulers: croniter, cronsim, APScheduler and cron-descriptor."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ ME: Final = "fuzzfarm.targets.scheduler"
 QUESTIONS: Final = f"{ME}.cron.questions:strategy"
 
 _REFERENCE: Final = ("clock", "cron", "disk", "errors", "fields", "scheduler", "store")
-"""Modules of the reference but for its table of faults, which is read before any subject."""
+"""The modules of the reference scheduler that are instrumented.
+
+The table of injected bugs is left out, because it is imported before any subject.
+"""
 
 TARGET = Target(
     subjects={

@@ -1,4 +1,4 @@
-"""What a subject of this target offers: it reads cron expressions, and says when they are due."""
+"""The interface of a subject of this target, which parses cron expressions and finds matches."""
 
 from __future__ import annotations
 
@@ -13,96 +13,102 @@ if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron si
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")
-"""Of time zones."""
+"""The time zone libraries that subjects are tested with."""
 
 
 class Refused(Exception):
-    """The documented error of a subject: the expression, or an option, is not one of its language.
+    """The subject rejected an expression or option with one of its documented errors.
 
-    Adapters turn what a package documents (`CroniterBadCronError`, `CronSimError`, …) into this.
+    Adapters convert errors such as `CroniterBadCronError` and `CronSimError` into this exception.
     """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Options:
-    """What a user can ask for beside the expression; a subject passes over what it has not."""
+    """The options of a query. A subject ignores the options that it does not support."""
 
     day_or: bool = True
-    """A day must match one of both restricted day fields, not both."""
+    """Whether a day needs to match only one of two restricted day fields."""
     seconds_first: bool = False
-    """Of six or seven fields the first is the second; else the sixth is."""
+    """Whether the seconds are the first of six or seven fields, rather than the sixth."""
     hash_id: str | None = None
-    """What `H` is computed from."""
+    """The name from which `H` terms are computed."""
     cron_bug: bool = False
-    """A day field that begins with `*` makes both day fields needed."""
+    """Whether both day fields must match if one of them begins with `*`."""
     from_start: bool = False
-    """Steps count from the start instant."""
+    """Whether steps count from the start time."""
     floats: bool = False
-    """Instants are asked for as numbers of seconds."""
+    """Whether results are requested as timestamps in seconds."""
     zones: str = "zoneinfo"
-    """Whose time zones are used, of `LIBRARIES`; a subject takes one it knows."""
+    """The time zone library, from `LIBRARIES`.
+
+    An adapter substitutes one that its subject supports.
+    """
     route: str = ""
-    """Which of several ways to the same answer is gone; empty: the plain one."""
+    """The API call sequence that is used to get the answer. Empty means the usual one."""
     max_years: int | None = None
-    """Years to search before giving up; None: the default of the subject."""
+    """The number of years to search before giving up, or None for the subject's default."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Question:
-    """When is this expression due, counted from a start that is itself not counted?"""
+    """A query for the matches of an expression before or after a start time, which is excluded."""
 
     text: str
     start: datetime.datetime
-    """With a time zone, or without one: then the answer has none either."""
+    """The start time. If it is naive, the results must be naive too."""
     count: int = 1
-    """How many instants in a row, asked of one iterator."""
+    """The number of consecutive matches to request from one iterator."""
     options: Options = Options()
 
 
 Walk = Callable[[Question], tuple[datetime.datetime, ...]]
-"""The instants in the order they are found. Fewer than asked for: the subject gave up, as it
-documents. Refused: the expression is not of its language."""
+"""A function that returns the matches for a query in the order in which they are found.
+
+It returns fewer than requested if the subject gives up in a documented way, and raises Refused if
+the subject rejects the expression.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Cron:
-    """A subject of this target. None: it does not offer that."""
+    """A subject of this target. A function is None if the subject lacks that feature."""
 
     name: str
     dialect: Dialect
-    """Which expressions it must accept and refuse, and what they mean."""
+    """The expressions that the subject must accept and reject, and their meaning."""
     parse: Callable[[str, Options], object]
-    """Reads an expression as far as the subject does without a start. Refused: not accepted."""
+    """The function that parses an expression without a start time, or raises Refused."""
     following: Walk | None = None
-    """Instants after the start, upwards."""
+    """The function that returns the matches after the start, in ascending order."""
     preceding: Walk | None = None
-    """Instants before the start, downwards."""
+    """The function that returns the matches before the start, in descending order."""
     matches: Callable[[Question], bool] | None = None
-    """Whether the start itself is due."""
+    """The function that returns whether the start itself is due."""
     possible: Callable[[str, Options], bool] | None = None
-    """Whether some month asked for has one of the days of the month asked for."""
+    """The function that returns whether any selected month contains a selected day."""
     to_the_second: bool = False
-    """`matches` asks for the very second; else it looks at minutes where there are no seconds."""
+    """Whether `matches` always compares seconds, even if the expression has no seconds field."""
     describe: Callable[[str, object], str] | None = None
-    """Words for an expression, with options that the subject's own strategy makes."""
+    """The function that describes an expression in words, given subject-specific options."""
     offers: frozenset[str] = frozenset()
-    """Names of the options that it has, of those that change what is right."""
+    """The names of the options in `MEANINGFUL` that the subject supports."""
     modules: tuple[str, ...] = ()
-    """Whose work counts as its own."""
+    """The names of the modules that make up the subject."""
     release: tuple[int, ...] = ()
-    """Version of the package as numbers; empty: part of the farm."""
+    """The package's version as numbers, or empty for the reference scheduler."""
     package: object = None
-    """The package's module itself, for checks of what only this subject offers."""
+    """The imported package, for checks of features that only this subject has."""
 
 
 MEANINGFUL: Final = (
     *("day_or", "seconds_first", "hash_id", "cron_bug", "from_start", "max_years"),
 )
-"""Options that change what is right; the others are ways to the same answer."""
+"""The options that change the correct answer. The others only change how it is requested."""
 
 
 def offered(options: Options, subject: Cron, without: tuple[str, ...] = ()) -> Options:
-    """The options as far as the subject has them; those it has not are the defaults."""
+    """Return the options with defaults for those that the subject lacks or `without` names."""
     return _offered(options, subject.offers, without)
 
 
@@ -117,5 +123,5 @@ def _offered(options: Options, offers: frozenset[str], without: tuple[str, ...])
 
 
 def asked(question: Question, subject: Cron, without: tuple[str, ...] = ()) -> Question:
-    """The question as it can be put to the subject."""
+    """Return the query with only the options that the subject supports."""
     return dataclasses.replace(question, options=offered(question.options, subject, without))

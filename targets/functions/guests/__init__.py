@@ -1,4 +1,4 @@
-"""Sample functions, written in WebAssembly's text format and compiled when they are used."""
+"""Sample functions (guests) in the WebAssembly text format, which are compiled on first use."""
 
 from __future__ import annotations
 
@@ -13,6 +13,6 @@ FOLDER: Final = pathlib.Path(__file__).parent
 
 @functools.cache
 def guest(name: str) -> bytes:
-    """The module of `NAME.wat`, which has the fields of `_host.wat` before its own."""
+    """Compile `NAME.wat`, preceded by the declarations in `_host.wat`, and return the module."""
     texts = ((FOLDER / f"{part}.wat").read_text(encoding="utf-8") for part in ("_host", name))
     return bytes(wasmtime.wat2wasm(f"(module {' '.join(texts)})"))

@@ -1,4 +1,4 @@
-;; Grows its memory to the `mb` megabytes of its body, or to 128, and writes the last byte.
+;; Grows its memory to `mb` megabytes (from the request body, default 128) and writes the last byte.
 (data (i32.const 0) "body.mb")
 
 (func (export "handler") (local $mb i32) (local $at i32) (local $size i32)

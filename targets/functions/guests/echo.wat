@@ -1,4 +1,4 @@
-;; Logs its event, its variable VERSION, and its number of calls by a global and by its memory.
+;; Logs its event, its variable VERSION, and two call counters: one in a global, one in memory.
 (data (i32.const 0) "VERSION")
 (data (i32.const 16) "00")
 (global $calls (mut i32) (i32.const 48))

@@ -1,5 +1,5 @@
-;; Responds with the rows of the query in its body, and then panics if that has a `panic`.
-;; With a variable SQL it runs that instead, its event being the parameter ?1, and logs the rows.
+;; Runs the query in the request body and responds with the rows. Panics if the body has `panic`.
+;; If the variable SQL is set, runs that instead with the event as parameter ?1, and logs the rows.
 (data (i32.const 0) "body.panic")
 (data (i32.const 16) "SQL")
 (data (i32.const 32) "{\"sql\": \"\", \"params\": []}")

@@ -1,5 +1,5 @@
-;; Logs the variable that `key` of its body names, or API_KEY. Then it logs the body's `log`, runs
-;; its `query` and panics with its `panic`, as far as it has them.
+;; Logs the variable named by `key` in the request body (default API_KEY). If the body has them,
+;; it then logs `log`, runs `query` and panics with `panic`.
 (data (i32.const 0) "API_KEY")
 (data (i32.const 16) "body.key")
 (data (i32.const 32) "body.log")

@@ -1,4 +1,4 @@
-;; Runs the query `first` of its body, then `until` until that has a row, and logs VERSION.
+;; Runs the body's query `first`, repeats its query `until` until that returns a row, logs VERSION.
 (data (i32.const 0) "body.first")
 (data (i32.const 16) "body.until")
 (data (i32.const 32) "VERSION")

@@ -1,1 +1,2 @@
-"""The check `machine`: functions are deployed, changed and called, beside a model of them."""
+"""The check `machine`, which deploys, changes and calls functions and compares them with a
+model."""

@@ -1,4 +1,4 @@
-"""Holds what a runtime says of a function against what is expected of it."""
+"""Compares a function's description and call records with the model."""
 
 from __future__ import annotations
 
@@ -19,13 +19,16 @@ _FIELDS: Final = {
 
 
 def require_same(what: str, found: object, expected: object) -> None:
-    """Violation, named by `what`, when they differ."""
+    """Raise a violation named by `what` if the two values differ."""
     if found != expected:
         raise Violation(f"machine: {what}", f"{found!r:.400}, expected {expected!r:.400}")
 
 
 def require_function(runtime: Runtime, name: str, expected: Expected | None) -> None:
-    """Violation unless description and records are as expected; None: there is no such function."""
+    """Raise a violation unless the function's description and call records match the model.
+
+    If `expected` is None, the function must not exist.
+    """
     response = runtime.ask("GET", runtime.named(name))
     if expected is None:
         response.expect(404, "machine: a function that is not there")

@@ -1,4 +1,4 @@
-"""What a function is expected to be, and the records that its calls are expected to leave."""
+"""The model of a deployed function and of the records that its calls must leave."""
 
 from __future__ import annotations
 
@@ -27,67 +27,73 @@ BROKEN: Final = {
     "files": '(import "wasi_snapshot_preview1" "fd_sync" (func (param i32) (result i32)))'
     '(func (export "handler"))',
 }
-"""Valid modules whose calls fail, beside the samples."""
+"""Valid modules whose calls fail, which are used in addition to the sample guests."""
 _STATUS: Final = {
     **dict.fromkeys((*BROKEN, "panic"), 500),
     **dict.fromkeys(("loop", "endless start"), 504),
     "large memory": 507,
 }
 PERIODS_S: Final = {"* * * * *": 60, "*/5 * * * *": 300}
-"""Schedules, with the seconds between their times."""
+"""The cron expressions in use, each with its period in seconds."""
 OWNED: Final = {"alice": 1, "bob": 2, SERVICE: 3}
-"""User → rows of the table t2 that they see."""
+"""The number of rows of the table t2 that each user can see."""
 _COUNT: Final = "SELECT count(*) AS n FROM {t2} WHERE ?1 IS NOT NULL"
 
 
 @functools.cache
 def module_of(code: str) -> bytes:
-    """The module of a sample, or of one of `BROKEN`."""
+    """Return the compiled module of a sample guest or of an entry of `BROKEN`."""
     return bytes(wasmtime.wat2wasm(f"(module {BROKEN[code]})")) if code in BROKEN else guest(code)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Call:
-    """One call, as its record has to tell it."""
+    """The fields of a call's record that are compared with the model."""
 
     trigger: str
     status: str
     user_id: str | None
     logs: tuple[str, ...]
-    """Messages, each without what differs from run to run."""
+    """The log messages, without the parts that vary from run to run."""
     timeout_s: int | None = None
-    """Whole seconds that a call took which ran out of time."""
+    """The duration in whole seconds, for a call that timed out."""
 
 
 @dataclasses.dataclass(slots=True)
 class Expected:
-    """One function. `trigger` is `http`, an operation on the table t1, or a schedule."""
+    """The model of one function.
+
+    `trigger` is `http`, an operation on table t1, or a cron expression.
+    """
 
     code: str
     trigger: str
     small: bool
-    """Whether it has the least time and memory, instead of some more."""
+    """Whether the function has the minimum time and memory limits, rather than higher ones."""
     version: int = 0
     enabled: bool = True
     id: str = ""
     next_s: int | None = None
-    """Time at which its schedule is due; None: never."""
+    """The time at which the function's schedule is next due, or None if it is never due."""
     calls: list[Call] = dataclasses.field(default_factory=list)
 
     @property
     def timeout_s(self) -> int:
-        """Seconds that a call may take: few only for what never ends, as machines may be busy."""
+        """The time limit in seconds.
+
+        It is short only for endless code, as the machine may be busy.
+        """
         return 30 if _STATUS.get(self.code) != 504 else 1 if self.small else 2
 
     @property
     def memory_mb(self) -> int:
-        """Megabytes that a call may take."""
+        """The memory limit of a call in megabytes."""
         return 16 if self.small else 64
 
     def fields(self, runtime: Runtime) -> Json:
-        """What a request says of it."""
+        """Return the request fields that deploy this function."""
         trigger: Json = {"type": "http"}
-        if self.trigger in PERIODS_S:  # on a real clock it must not become due within a test case
+        if self.trigger in PERIODS_S:  # on a real clock, it must not become due during a test case
             trigger = {"type": "schedule", "cron": self.trigger if runtime.now_s else "7 3 29 2 *"}
         elif self.trigger != "http":
             trigger = {"type": "database", "table": runtime.named("t1"), "operation": self.trigger}
@@ -101,19 +107,19 @@ class Expected:
         }
 
     def shown(self, runtime: Runtime) -> Json:
-        """What a response says of it: the module only by its hash."""
+        """Return the fields that the runtime must report, with a hash in place of the module."""
         digest = hashlib.sha256(module_of(self.code)).hexdigest()
         return self.fields(runtime) | {"id": self.id, "wasm": None, "wasm_hash": digest}
 
     def plan(self, now_s: int | None) -> None:
-        """Make it due at the first time of its schedule after now."""
+        """Set `next_s` to the first scheduled time after `now_s`."""
         period_s = PERIODS_S.get(self.trigger)
         self.next_s = None
         if period_s and now_s and self.enabled:
             self.next_s = (now_s // period_s + 1) * period_s
 
     def call(self, event: Json, user: str | None) -> int:
-        """Note a call; returns its HTTP status."""
+        """Add a call to the expected records, and return its expected HTTP status."""
         status, lines = _STATUS.get(self.code, 200), list[str]()
         if self.code == "allocator" and event.get("body", {}).get("mb", 128) > self.memory_mb:
             status = 507
@@ -132,12 +138,12 @@ class Expected:
 
 
 def id_of(user: str | None) -> str | None:
-    """The `user_id` of a user; the service role has none."""
+    """Return the `user_id` of a user, or None for the service role."""
     return None if user == SERVICE else user
 
 
 def steady(message: str) -> str:
-    """A message with its JSON in one spelling, and without the parts of an event that vary."""
+    """Normalize the JSON in a log message, and remove the event fields that vary between runs."""
     prefix, _, text = message.partition(" ")
     try:
         value = json.loads(text)

@@ -1,4 +1,4 @@
-"""Requests that a runtime has to refuse, without changing anything."""
+"""Invalid requests, which a runtime must reject without changing its state."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ KINDS: Final = (*FIELDS, "name", "body", "rights")
 
 
 def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
-    """Violation unless each bad request of a kind is refused, also for the function `there`."""
+    """Send each invalid request of a kind, and raise a violation unless it is rejected.
+
+    `there` names an existing function, if any, against which invalid updates are sent too.
+    """
     what, new = f"machine: a bad {kind}", runtime.named("extra")
     good = {"name": new, "wasm": encoded(guest("hello")), "trigger": {"type": "http"}}
     for fields in FIELDS.get(kind, ()):

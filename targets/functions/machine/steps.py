@@ -27,7 +27,10 @@ TRIGGER: Final = st.sampled_from(("http", "http", "INSERT", *OPERATIONS, *PERIOD
 
 
 class Functions(RuleBasedStateMachine):
-    """Up to three functions, the table t1 whose rows trigger them, and t2, which they read."""
+    """A state machine with up to three functions.
+
+    Table t1 triggers them, and they read table t2.
+    """
 
     runtime: ClassVar[Runtime]
 
@@ -38,12 +41,12 @@ class Functions(RuleBasedStateMachine):
         self.last_id = 0
 
     def teardown(self) -> None:
-        """Leave nothing behind."""
+        """Remove the functions and tables of this test case."""
         self.runtime.clear()
 
     @initialize(code=CODE, trigger=TRIGGER)
     def begin(self, code: str, trigger: str) -> None:
-        """Make the tables and the function `a`."""
+        """Create the tables and deploy the function `a`."""
         for table in ("{t1}", "{t2}", "{t3}"):
             self.runtime.rows(
                 f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, owner_id TEXT, v INT)"
@@ -53,13 +56,13 @@ class Functions(RuleBasedStateMachine):
 
     @invariant()
     def is_as_expected(self) -> None:
-        """Each function is what it was made, and each of its calls has one record."""
+        """Check that each function matches the model and has one record for each call."""
         for name in "abc":
             require_function(self.runtime, name, self.functions.get(name))
 
     @rule(name=st.sampled_from("bca"), code=CODE, trigger=TRIGGER, small=st.booleans())
     def deploy(self, name: str, code: str, trigger: str, small: bool) -> None:
-        """Deploy a function, unless its name is taken."""
+        """Deploy a function. The runtime must reject a name that is taken."""
         runtime, new = self.runtime, Expected(code, trigger, small)
         response = runtime.ask(
             "POST", "deploy", {"name": runtime.named(name), **new.fields(runtime)}
@@ -73,7 +76,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule(codes=st.lists(CODE, min_size=2, max_size=4), trigger=TRIGGER, small=st.booleans())
     def try_out(self, codes: list[str], trigger: str, small: bool) -> None:
-        """Deploy `b` anew with each code, and have it called twice in the way that it waits for."""
+        """Redeploy `b` with each guest in turn, and trigger it twice each time."""
         for code in codes:
             self.delete("b")
             self.deploy("b", code, trigger, small)
@@ -87,7 +90,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule()
     def race(self) -> None:
-        """Deploy one name from three clients at once, with a module that no cache has."""
+        """Deploy one name from three clients at once, with a module that cannot be cached."""
         wasm, found = guest("panic") + b"\0\x09\0" + os.urandom(8), []
         at_once(3, lambda _: found.append(self.runtime.deploy("extra", wasm).status))
         require_same("one name is deployed at once", sorted(found), [201, 409, 409])
@@ -95,7 +98,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule(name=NAME, code=st.none() | CODE, trigger=st.none() | TRIGGER, small=st.booleans())
     def update(self, name: str, code: str | None, trigger: str | None, small: bool) -> None:
-        """Give a function another configuration, and maybe other code or another trigger."""
+        """Change a function's configuration, and possibly its code or trigger."""
         function = self.functions.get(name) or Expected("echo", "http", small)
         function.code, function.small = code or function.code, small
         function.version += 1
@@ -127,7 +130,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule(kind=st.sampled_from(refusals.KINDS))
     def refuse(self, kind: str) -> None:
-        """Send requests that are wrong."""
+        """Send invalid requests, which must be rejected."""
         there = next(map(self.runtime.named, self.functions), None)
         refusals.require_refused(self.runtime, kind, there)
 
@@ -137,7 +140,10 @@ class Functions(RuleBasedStateMachine):
         more_mb=st.integers(0, 1),
     )
     def invoke(self, name: str, users: list[str | None], more_mb: int) -> None:
-        """Have users call a function at once; an allocator takes so much beyond its limit."""
+        """Call a function as several users at once.
+
+        The guest `allocator` requests `more_mb` megabytes more than its limit.
+        """
         function = self.functions.get(name)
         if function is None or not function.enabled:
             self.runtime.invoke(name).expect(404, "machine: a call of what is disabled or gone")
@@ -158,8 +164,10 @@ class Functions(RuleBasedStateMachine):
 
     @rule(user=USER, operation=st.sampled_from(OPERATIONS), then_panic=st.booleans())
     def change_rows(self, user: str, operation: str, then_panic: bool) -> None:
-        """Have a guest add two rows, or change all that the user sees. If it panics afterwards,
-        its work stays; so it does when the functions fail that the rows trigger."""
+        """Make a guest insert two rows, or update or delete all rows that the user can see.
+
+        The changes must persist even if the guest then panics or a triggered function fails.
+        """
         own = [row for row in self.rows if user in (SERVICE, row["owner_id"])]
         if operation != "INSERT" and not own:
             self.change_rows(user, "INSERT", then_panic=False)
@@ -191,7 +199,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule(user=USER)
     def fail_to_change_rows(self, user: str) -> None:
-        """Have a statement fail behind its first row, which then triggers nothing."""
+        """Run a statement that fails after its first row, which must not trigger any function."""
         response = self.runtime.sql("INSERT INTO {t1} (id) VALUES (0), (0)", user)
         response.expect(500, "machine: a query that fails")
         self.runtime.invoke("sql", {"sql": 1}, user).expect(500, "machine: a query that is none")
@@ -203,7 +211,7 @@ class Functions(RuleBasedStateMachine):
 
     @rule(seconds=st.sampled_from((60, 0, 1, 49, 50, 300, 4000)), down=st.booleans())
     def elapse(self, seconds: int, down: bool) -> None:
-        """Let time pass, while the runtime runs or is down."""
+        """Advance the clock while the runtime is running or stopped."""
         self.runtime.elapse(seconds, down=down)
         now_s = self.runtime.now_s or 0
         for function in self.functions.values():
@@ -216,7 +224,9 @@ class Functions(RuleBasedStateMachine):
 
     @rule(action=st.sampled_from(("update", "disable", "delete", "replace")))
     def while_a_call_runs(self, action: str) -> None:
-        """Do something to the function `c` in the middle of a call, which ends as it began."""
+        """Change or delete the function `c` during a call, which must finish with its original
+        code.
+        """
         runtime = self.runtime
         self.delete("c")
         self.deploy("c", "waiter", "http", small=True)
@@ -250,5 +260,5 @@ class Functions(RuleBasedStateMachine):
 
 
 def machine(runtime: Runtime) -> type[Functions]:
-    """The machine over a runtime."""
+    """Return the state machine class for a runtime."""
     return type("Functions", (Functions,), {"runtime": runtime})

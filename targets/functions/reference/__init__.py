@@ -1,1 +1,1 @@
-"""The reference runtime: functions in WebAssembly under limits, with rows and secrets guarded."""
+"""The reference runtime, with resource limits, row-level security and secret redaction."""

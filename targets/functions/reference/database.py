@@ -1,4 +1,4 @@
-"""The rows that functions read and write: one statement at a time, each a transaction."""
+"""The database that functions query. Statements run one at a time, each in its own transaction."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from fuzzfarm.targets.functions.reference.registry import connect
 from fuzzfarm.targets.toolkit import faults
 
 STEPS: Final = 2_000_000
-"""Instructions of SQLite that one statement may take; all others wait meanwhile."""
+"""The most SQLite instructions that a statement may execute, since it blocks all other
+statements."""
 _WRITES: Final = {sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE}
 _OF_USERS: Final = _WRITES | {
     *(sqlite3.SQLITE_SELECT, sqlite3.SQLITE_READ, sqlite3.SQLITE_FUNCTION, sqlite3.SQLITE_RECURSIVE)
@@ -26,18 +27,18 @@ _OF_SCHEMA: Final = {
     *(sqlite3.SQLITE_CREATE_TABLE, sqlite3.SQLITE_CREATE_INDEX, sqlite3.SQLITE_REINDEX),
     *(sqlite3.SQLITE_DROP_TABLE, sqlite3.SQLITE_DROP_INDEX, sqlite3.SQLITE_DROP_TEMP_TRIGGER),
 }
-"""Actions of the service role beside those of users. Nobody attaches a file."""
+"""The schema actions that only the service role may perform. No role may attach a file."""
 _POLICIES: Final = """CREATE TABLE IF NOT EXISTS policies (
     name TEXT PRIMARY KEY COLLATE NOCASE,
     policy TEXT NOT NULL CHECK (policy IN ('ownership', 'public-read', 'none')))"""
 _SIDES: Final = {"INSERT": ("new",), "UPDATE": ("old", "new"), "DELETE": ("old",)}
 Actions = set[tuple[int, str]]
-"""What a statement does, each with the name of its table in lower case."""
+"""The authorizer actions of a statement, each with its table name in lower case."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Change:
-    """The change of one row."""
+    """An insertion, update or deletion of one row."""
 
     table: str
     operation: str
@@ -46,12 +47,12 @@ class Change:
 
 
 class Database:
-    """The database in a file. `committed` is told of each change, and whose it was."""
+    """A SQLite database file. `committed` is called with each committed change and its caller."""
 
     def __init__(self, path: pathlib.Path, committed: Callable[[Change, Caller], None]) -> None:
         self._real = connect(path)
         self._real.execute(_POLICIES)
-        self._real.execute("PRAGMA recursive_triggers = ON")  # or REPLACE deletes unseen
+        self._real.execute("PRAGMA recursive_triggers = ON")  # else REPLACE skips delete triggers
         self._real.create_function("row_changed", -1, self._note)
         self._committed = committed
         self._lock = threading.Lock()
@@ -59,7 +60,10 @@ class Database:
         self._watch_tables()
 
     def query(self, sql: str, params: Sequence[Any], caller: Caller) -> list[Json]:
-        """The rows of a statement, as far as the caller may see them. Failure."""
+        """Run a statement and return the rows that the caller may see.
+
+        Raise Failure on an error.
+        """
         with self._lock:
             self._changes = self._changes if faults.on("rollback-triggers") else []
             try:
@@ -77,7 +81,7 @@ class Database:
         return rows
 
     def close(self) -> None:
-        """Close the file."""
+        """Close the database file."""
         self._real.close()
 
     def _as_service(self, sql: str, params: Sequence[Any]) -> list[Json]:
@@ -123,7 +127,7 @@ class Database:
 def _run(
     connection: sqlite3.Connection, sql: str, params: Sequence[Any], allowed: set[int]
 ) -> tuple[list[Json], Actions]:
-    """Rows and actions of a statement that is not trusted."""
+    """Run an untrusted statement under limits, and return its rows and authorizer actions."""
     actions: Actions = set()
 
     def judge(action: int, table: str | None, *_rest: str | None) -> int:

@@ -1,4 +1,4 @@
-"""The bugs that can be planted in the reference runtime."""
+"""The bugs that can be injected into the reference runtime."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The functions that a guest can call: all that it knows of the world."""
+"""The host functions that a guest can import, which are its only access to the outside.
+
+A function that produces text stores it as the pending result and returns its size. The guest then
+copies the result into its memory with `read`.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ from fuzzfarm.targets.toolkit import faults
 
 LEVELS: Final = ("debug", "info", "warn", "error")
 MOST_LINES: Final = 100
-"""Lines that are kept of one call."""
+"""The most log lines that are kept per call."""
 LINE_BYTES: Final = 4096
 SIGNATURES: Final = {
     **dict.fromkeys(("event", "text", "env", "db_query"), (2, 1)),
@@ -23,20 +27,20 @@ SIGNATURES: Final = {
     "log": (3, 0),
     "out_of_memory": (0, 0),
 }
-"""Method of `Host` that a guest imports → numbers of its parameters and results, all i32."""
+"""The numbers of i32 parameters and results of each `Host` method that a guest can import."""
 
 
 class Host:
-    """The host's side of one call. A Failure of a method ends the call."""
+    """The host state of one call. A Failure raised by a method aborts the call."""
 
     memory: memoryview
-    """The guest's memory, while it calls."""
+    """The guest's memory, which is valid only during a host function."""
     is_late: Callable[[], bool]
 
     def __init__(self, function: Function, event: Json, caller: Caller, database: Database) -> None:
         self.function = function
         self.lines: list[tuple[str, str]] = []
-        """Level and message of what was logged."""
+        """The level and message of each logged line."""
         self.response = b"null"
         self.failure: Exception | None = None
         self._event = event | ({"body": None} if faults.on("body-lost") else {})
@@ -45,22 +49,31 @@ class Host:
         self._answer = b""
 
     def event(self, at: int, size: int) -> int:
-        """Answer with the JSON at a path of the event."""
+        """Store the JSON at a path of the event as the pending result, and return its size."""
         return self._answered(_json(self._field(at, size)))
 
     def text(self, at: int, size: int) -> int:
-        """Answer with the text at a path of the event: JSON for other values, nothing for none."""
+        """Store the text at a path of the event as the pending result, and return its size.
+
+        Values other than strings are encoded as JSON. A missing value gives an empty result.
+        """
         found = self._field(at, size)
         return self._answered(found or "" if isinstance(found, str | None) else _json(found))
 
     def env(self, at: int, size: int) -> int:
-        """Answer with a variable of the function's; nothing for any other name."""
+        """Store a configured variable, or an empty string, as the pending result.
+
+        Return its size.
+        """
         own = {} if faults.on("variables-lost") else self.function.config["environment"]
         known = os.environ | own if faults.on("process-variables") else own
         return self._answered(known.get(self._text(at, size), ""))
 
     def db_query(self, at: int, size: int) -> int:
-        """Answer with the rows of a statement; an object or a list is bound as its JSON."""
+        """Run a statement, store its rows as the pending result, and return the result's size.
+
+        A parameter that is an object or a list is bound as JSON text.
+        """
         try:
             asked = json.loads(self._text(at, size))
             sql = asked["sql"] + ""
@@ -72,11 +85,11 @@ class Host:
         return self._answered(_json(self._database.query(sql, params, self._caller)))
 
     def read(self, at: int) -> None:
-        """Copy the last answer to the guest."""
+        """Copy the pending result into the guest's memory."""
         self._span(at, len(self._answer))[:] = self._answer
 
     def log(self, level: int, at: int, size: int) -> None:
-        """Keep a line."""
+        """Record a log line."""
         require(level < len(LEVELS), "log: the levels are 0 to 3", 500)
         self.lines.append((LEVELS[level], self._text(at, min(size, LINE_BYTES))))
         del self.lines[MOST_LINES:]
@@ -86,17 +99,17 @@ class Host:
         self.response = bytes(self._span(at, size))
 
     def sleep(self, milliseconds: int) -> None:
-        """Wait, but not beyond the limit of the call."""
+        """Sleep, but abort the call when it exceeds its time limit."""
         for left in range(milliseconds, 0, -50):
             time.sleep(min(left, 50) / 1000)
             require(not self.is_late(), "timeout", 504)
 
     def panic(self, at: int, size: int) -> None:
-        """End the call with a message."""
+        """Abort the call with an error message."""
         raise Failure(500, f"panic: {self._text(at, min(size, LINE_BYTES))}")
 
     def out_of_memory(self) -> None:
-        """End the call of a guest that was refused memory."""
+        """Abort the call of a guest whose request for more memory was denied."""
         status = 500 if faults.on("memory-is-500") else 507
         raise Failure(status, f"more than {self.function.config['memory_mb']} MB of memory")
 

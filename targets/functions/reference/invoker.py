@@ -1,4 +1,4 @@
-"""One call of a function from its event to its record, which is written however it ends."""
+"""Runs one call of a function and writes its record, whether the call succeeds or fails."""
 
 from __future__ import annotations
 
@@ -19,12 +19,13 @@ from fuzzfarm.targets.functions.reference.sandbox import Sandbox
 from fuzzfarm.targets.toolkit import faults
 
 AT_ONCE: Final = 128
-"""Calls that run at the same time; others wait, and their time has not begun."""
+"""The most calls that run at once. Others wait, and the wait does not count toward their limit."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What a runtime is given: an engine, a clock in seconds since 1970, and where lines go."""
+    """The dependencies of a runtime: a sandbox, a clock in seconds since 1970, and a log
+    function."""
 
     sandbox: Sandbox
     clock: Callable[[], float]
@@ -32,7 +33,7 @@ class Surroundings:
 
 
 class Invoker:
-    """The one way in which a function is called, whatever triggers it."""
+    """The single entry point for calling a function, whatever its trigger is."""
 
     def __init__(self, around: Surroundings, registry: Registry, database: Database) -> None:
         self.redactor = Redactor()
@@ -47,7 +48,10 @@ class Invoker:
         self._memory = metrics.Gauge("functions_memory_bytes", "Last peak.", ["name"], registry=own)
 
     def invoke(self, function: Function, event: Json, caller: Caller) -> bytes:
-        """The body of the function's response. Failure, without any secret in its text."""
+        """Call a function and return its response body.
+
+        Raise Failure, with secrets redacted, if it fails.
+        """
         host = Host(function, event, caller, self._database)
         with self._places:
             outcome = self._around.sandbox.run(host)

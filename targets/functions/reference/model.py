@@ -1,4 +1,4 @@
-"""Functions, callers and failures, and what a request may say of a function."""
+"""The data types for functions, callers and failures, and the validation of request fields."""
 
 from __future__ import annotations
 
@@ -31,19 +31,22 @@ class Failure(Exception):
 
 
 def require(holds: object, message: str, status: int = 400) -> None:
-    """Failure unless it holds."""
+    """Raise Failure with this message and status unless `holds` is true."""
     if not holds:
         raise Failure(status, message)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Caller:
-    """Whose rights a call has. `user_id` None without the service role: nobody is logged in."""
+    """The identity that a call runs as.
+
+    Without a `user_id` or the service role, it is anonymous.
+    """
 
     user_id: str | None = None
     is_service: bool = False
     depth: int = 0
-    """Number of triggers that have led to this call."""
+    """The number of chained triggers that led to this call."""
 
 
 SERVICE: Final = Caller(is_service=True)
@@ -51,13 +54,13 @@ SERVICE: Final = Caller(is_service=True)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Function:
-    """One version of a function. A call keeps the one that it began with."""
+    """One version of a function. A running call keeps the version that it started with."""
 
     id: str
     name: str
     created: float
     updated: float
-    """Seconds since 1970."""
+    """The time of the last update, in seconds since 1970."""
     wasm: bytes = b""
     wasm_hash: str = ""
     description: str = ""
@@ -68,19 +71,22 @@ class Function:
     )
 
     def described(self) -> Json:
-        """All fields but the module."""
+        """Return all fields except the module."""
         return {name: value for name, value in dataclasses.asdict(self).items() if name != "wasm"}
 
 
 def checked_name(name: object) -> str:
-    """The name of a new function. Failure."""
+    """Return the name for a new function. Raise Failure if it is invalid."""
     fits = _NAME.match if faults.on("name-prefix") else _NAME.fullmatch
     require(isinstance(name, str) and fits(name), f"name: give one like {_NAME.pattern}")
     return str(name)
 
 
 def changed(function: Function, told: Mapping[str, Any]) -> Function:
-    """The function with the fields of a request; those of `config` one by one. Failure."""
+    """Return the function updated with a request's fields. Raise Failure if a field is invalid.
+
+    The keys of `config` are merged individually.
+    """
     for key, value in told.items():
         require(key in _TYPES, f"{key:.40}: the fields are {', '.join(_TYPES)}")
         require(isinstance(value, _TYPES[key]), f"{key}: give a {_TYPES[key].__name__}")

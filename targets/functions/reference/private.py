@@ -1,7 +1,7 @@
-"""Row security: a user's statement runs in a copy of the rows that they may see.
+"""Row-level security: a user's statement runs on a copy of the rows that the user may see.
 
-No text is parsed or rewritten, so there is no syntax by which a filter could be passed, and not
-even an error can tell of another's row. The price is time by the number of the user's rows.
+No SQL is parsed or rewritten, so no syntax can bypass a filter, and not even an error message can
+reveal another user's row. In return, each statement takes time proportional to the user's rows.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ Row = tuple[Any, ...]
 
 
 def quoted(name: str) -> str:
-    """A name as SQL takes it."""
+    """Quote a name as an SQL identifier."""
     return '"' + name.replace('"', '""') + '"'
 
 
 def columns_of(connection: sqlite3.Connection, table: str) -> list[str]:
-    """The names of the columns of a table."""
+    """Return the column names of a table."""
     return [row[1] for row in connection.execute(f"PRAGMA table_info({quoted(table)})")]
 
 
 class Copy:
-    """The visible rows of one table, in a database of their own."""
+    """A copy of the visible rows of one table, in a scratch database."""
 
     def __init__(
         self, real: sqlite3.Connection, scratch: sqlite3.Connection, name: str, caller: Caller
@@ -43,7 +43,7 @@ class Copy:
         self._before: dict[int, Row] = {}
 
     def fill(self, definition: str) -> None:
-        """Make the table by its CREATE statement, with the rows."""
+        """Create the table from its CREATE statement, and copy the visible rows into it."""
         table = self._table
         if self._policy != "ownership" or faults.on("reads-unfiltered"):
             self._before = self._rows(self._real)
@@ -52,7 +52,7 @@ class Copy:
             self._before = self._rows(self._real, f"WHERE {OWNER} {equal} ?", self._user)
         definition, is_numbered = _KEY.subn("INTEGER PRIMARY KEY AUTOINCREMENT", definition, 1)
         self._scratch.execute(definition)
-        if is_numbered:  # a new row must not get the number of one that is hidden
+        if is_numbered:  # a new row must not reuse the ID of a hidden row
             (last,) = self._real.execute(f"SELECT max(rowid) FROM {table}").fetchone()
             self._scratch.execute("INSERT INTO sqlite_sequence VALUES (?, ?)", (self._name, last))
         self._scratch.executemany(
@@ -61,16 +61,16 @@ class Copy:
         )
 
     def require_access(self, *, writes: bool) -> None:
-        """Failure unless the user may read the table, or write it."""
+        """Raise Failure unless the user may read the table or, with `writes`, change it."""
         if self._policy == "ownership" or (writes and self._policy != "none"):
             require(self._user is not None or faults.on("anonymous-let-in"), "log in first", 401)
             require(OWNER in self._columns, f"{self._name} has no column {OWNER}", 403)
 
     def write_back(self) -> None:
-        """Make the changes of the copy in the real table. Failure for a row of somebody else."""
+        """Apply the copy's changes to the real table. Raise Failure for a row of another user."""
         table, after = self._table, self._rows(self._scratch)
         values = f"({', '.join('?' * len(self._columns))})"
-        # Not what the table says to do at a conflict: that may be to replace a hidden row.
+        # Override the table's conflict clause, which could replace a hidden row.
         way = "REPLACE" if faults.on("replaces-hidden") else "ABORT"
         for number in sorted(self._before.keys() - after.keys()):
             self._require_own(self._before[number])

@@ -1,4 +1,4 @@
-"""Functions by name and by trigger, and the records of their calls, in one SQLite file."""
+"""Stores the deployed functions and the records of their calls in one SQLite file."""
 
 from __future__ import annotations
 
@@ -19,8 +19,11 @@ CREATE INDEX IF NOT EXISTS by_function ON records (function_id);
 
 
 def connect(path: pathlib.Path) -> sqlite3.Connection:
-    """A database for all threads of this process, whose commits outlive the process but not a loss
-    of power. sqlite3.Error when another process has it."""
+    """Open a database for all threads of this process. Raise sqlite3.Error if another process has
+    it.
+
+    Commits survive a process crash, but not a power loss.
+    """
     connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
     for setting in ("locking_mode = EXCLUSIVE", "synchronous = OFF", "journal_mode = WAL"):
         connection.execute(f"PRAGMA {setting}")
@@ -28,7 +31,7 @@ def connect(path: pathlib.Path) -> sqlite3.Connection:
 
 
 class Registry:
-    """All functions. Whoever changes one by what it was holds `lock` meanwhile."""
+    """The deployed functions. Callers must hold `lock` during a read-modify-write of a function."""
 
     def __init__(self, path: pathlib.Path) -> None:
         self.lock = threading.RLock()
@@ -41,18 +44,18 @@ class Registry:
         }
 
     def all(self) -> list[Function]:
-        """The functions of this moment."""
+        """Return a snapshot of all functions."""
         return [*self._functions.values()]
 
     def get(self, name: str) -> Function:
-        """The function of this name. Failure."""
+        """Return the function with this name. Raise Failure (404) if there is none."""
         found = self._functions.get(name)
         require(found, f"there is no function {name:.64}", 404)
         assert found is not None
         return found
 
     def triggered(self, table: str, operation: str) -> list[Function]:
-        """The enabled functions that wait for such a change of a row."""
+        """Return the enabled functions that this operation on this table triggers."""
         return [
             one
             for one in self.all()
@@ -63,11 +66,11 @@ class Registry:
         ]
 
     def require_free(self, name: str) -> None:
-        """Failure when a function has this name."""
+        """Raise Failure (409) if a function has this name."""
         require(name not in self._functions, f"there is a function {name} already", 409)
 
     def put(self, function: Function) -> None:
-        """Keep a function, in place of the one with its name."""
+        """Store a function, replacing any function of the same name."""
         row = function.name, json.dumps(function.described()), function.wasm
         way = "IGNORE" if faults.on("update-unsaved") else "REPLACE"
         with self.lock:
@@ -75,7 +78,7 @@ class Registry:
             self._functions[function.name] = function
 
     def remove(self, name: str) -> None:
-        """Forget a function and its records. Failure."""
+        """Delete a function and its records. Raise Failure (404) if there is none."""
         with self.lock:
             if name in self._functions or not faults.on("unknown-deleted"):
                 function = self.get(name)
@@ -84,7 +87,7 @@ class Registry:
                 del self._functions[name]
 
     def record(self, function: Function, fields: Json) -> None:
-        """Keep the record of a call, unless its function was deleted meanwhile."""
+        """Store the record of a call, unless its function has been deleted in the meantime."""
         with self.lock:
             there = self._functions.get(function.name)
             if there is not None and there.id == function.id:
@@ -93,11 +96,14 @@ class Registry:
                 )
 
     def records(self, name: str) -> list[Json]:
-        """The records of a function, the oldest first. Failure."""
+        """Return a function's records, oldest first.
+
+        Raise Failure (404) if there is no such function.
+        """
         with self.lock:
             asked = "SELECT fields FROM records WHERE function_id = ? ORDER BY rowid"
             return [json.loads(row[0]) for row in self._file.execute(asked, (self.get(name).id,))]
 
     def close(self) -> None:
-        """Close the file."""
+        """Close the database file."""
         self._file.close()

@@ -1,4 +1,4 @@
-"""Compiles modules once, and runs each call in an instance of its own, under its limits."""
+"""Compiles each module once, and runs each call in a fresh instance with time and memory limits."""
 
 from __future__ import annotations
 
@@ -15,9 +15,12 @@ from fuzzfarm.targets.functions.reference.model import MB, Failure, require
 from fuzzfarm.targets.toolkit import faults
 
 TICK_S: Final = 0.02
-"""Seconds of an epoch."""
+"""The length of a wasmtime epoch in seconds."""
 GAP_S: Final = 0.5
-"""Seconds without a tick beyond which the process has stood still: no guest is charged for that."""
+"""The longest gap between ticks, in seconds, that is charged to guests.
+
+A longer gap means that the process was paused.
+"""
 STACK_BYTES: Final = MB
 _SETTINGS: Final = {
     **dict.fromkeys(("wasm_threads", "wasm_multi_memory", "wasm_memory64", "wasm_gc"), False),
@@ -25,7 +28,7 @@ _SETTINGS: Final = {
     "parallel_compilation": False,
     "epoch_interruption": True,
     "max_wasm_stack": STACK_BYTES,
-    # By default an instance takes 4 GB of addresses, and hundreds run at once.
+    # By default an instance reserves 4 GB of address space, and hundreds run at once.
     **dict.fromkeys(("memory_reservation", "memory_reservation_for_growth"), MB),
     "memory_guard_size": 1 << 16,
 }
@@ -33,7 +36,7 @@ _SETTINGS: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """The end of a call."""
+    """The result of a call, with its duration and memory use."""
 
     failure: Failure | None
     duration_s: float
@@ -41,12 +44,15 @@ class Outcome:
 
 
 class _Stop(Exception):
-    """What unwinds a guest. It says nothing: wasmtime keeps the last exception of a host function
-    in one variable for all threads, and may raise it in another call."""
+    """The exception that unwinds a guest.
+
+    It carries no data, because wasmtime keeps the last exception of a host function in one variable
+    for all threads and may raise it in another call.
+    """
 
 
 class Sandbox:
-    """An engine. With `fuel_per_s`, so many instructions count as a second, on any machine."""
+    """A wasmtime engine. If `fuel_per_s` is set, that many instructions count as one second."""
 
     def __init__(self, fuel_per_s: int = 0) -> None:
         config = wasmtime.Config()
@@ -54,7 +60,8 @@ class Sandbox:
             setattr(config, name, value)
         self.engine = wasmtime.Engine(config)
         self.compiled = functools.lru_cache(maxsize=128)(self._compile)
-        """Function from bytes to their module. Failure."""
+        """The cached function that compiles a module, or raises Failure if the module is
+        invalid."""
         self._fuel_per_s = fuel_per_s
         self._linker = wasmtime.Linker(self.engine)
         self._calls = threading.local()
@@ -64,10 +71,13 @@ class Sandbox:
             self._linker.define_func("env", name, kind, called, access_caller=True)
         self._epoch, self._epoch_s, self._lock = 0, time.monotonic(), threading.Lock()
         self._kept: dict[str, tuple[Any, Any]] = {}
-        """Stores and instances that the fault `instance-reused` keeps."""
+        """The stores and instances that the injected bug `instance-reused` keeps."""
 
     def tick(self) -> int:
-        """The epoch, brought up to now. Without fuel, a thread has to call it every `TICK_S`."""
+        """Advance the epoch to the current time and return it.
+
+        Unless fuel is used, a thread must call this every `TICK_S` seconds.
+        """
         with self._lock:
             now_s = time.monotonic()
             self._epoch_s = max(self._epoch_s, now_s - GAP_S)
@@ -77,7 +87,7 @@ class Sandbox:
             return self._epoch
 
     def run(self, host: Host) -> Outcome:
-        """Call the handler of the host's function."""
+        """Call the `handler` export of the host's function, and return the outcome."""
         function, began_s = host.function, time.monotonic()
         module = self.compiled(function.wasm)
         store, instance = self._kept.get(function.id) or (wasmtime.Store(self.engine), None)
@@ -108,13 +118,13 @@ class Sandbox:
         return Outcome(failure, took_s, size)
 
     def _limit(self, store: Any, host: Host) -> int:
-        """Give a store the limits of a call; returns its fuel."""
+        """Apply the limits of a call to a store, and return the fuel that the store was given."""
         config = host.function.config
         timeout_s: int = 30 if faults.on("global-timeout") else config["timeout_s"]
         memory_mb = 128 if faults.on("global-memory") else config["memory_mb"]
         store.set_limits(memory_size=memory_mb * MB, table_elements=100_000)
         ticks = round(timeout_s / TICK_S) + 1
-        # Beside fuel, the clock only ends guests that sleep; a busy machine must not end others.
+        # With fuel, the deadline only stops sleeping guests. Load must not time out the others.
         ticks += round(30 / TICK_S) if self._fuel_per_s else 0
         last = self.tick() + ticks
         store.set_epoch_deadline(ticks)
@@ -124,7 +134,7 @@ class Sandbox:
         return timeout_s * self._fuel_per_s
 
     def _compile(self, wasm: bytes) -> Any:
-        # The loader would take the text format, too.
+        # wasmtime would also accept the text format.
         require(wasm[:4] == b"\0asm" or faults.on("text-accepted"), "wasm: no binary module")
         try:
             return wasmtime.Module(self.engine, wasm)
@@ -141,13 +151,13 @@ class Sandbox:
             ) as view:
                 host.memory = view
                 return getattr(host, name)(*(number & 0xFFFFFFFF for number in numbers))
-        except Exception as error:  # none may pass through wasmtime (see _Stop); `run` gets it
+        except Exception as error:  # must not pass through wasmtime (see _Stop); `run` handles it
             host.failure = error
             raise _Stop from None
 
 
 def _failure(error: Exception, *, is_late: bool) -> Failure:
-    """The documented failure that an error is; a bug of the host is raised as it is."""
+    """Convert an error to a documented Failure. Re-raise it if it is a bug in the host."""
     if isinstance(error, Failure):
         return error.with_traceback(None)
     if not isinstance(error, wasmtime.Trap | wasmtime.WasmtimeError | _Stop):

@@ -1,4 +1,4 @@
-"""Keeps a job of the scheduler of target `scheduler` for each enabled function with a schedule."""
+"""Runs scheduled functions as jobs of the reference scheduler from the target `scheduler`."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from fuzzfarm.targets.toolkit import faults
 
 
 class Schedules:
-    """The jobs of a registry, on a disk; `queue` gets the calls that are due."""
+    """The scheduler jobs for a registry's functions. Calls that are due are passed to `queue`."""
 
     def __init__(
         self, disk: Disk, clock: Callable[[], float], registry: Registry, queue: Invoke
     ) -> None:
-        # Faults with the names of the scheduler's own are planted in it.
+        # An injected bug that has the name of a scheduler bug is injected into the scheduler.
         self.scheduler = Scheduler(
             disk, lambda: int(clock()), self._fire, frozenset({faults.name()})
         )
@@ -28,7 +28,7 @@ class Schedules:
         self.follow()
 
     def follow(self) -> None:
-        """Make the jobs those of the registry; one that stays as it is keeps its next run."""
+        """Synchronize the jobs with the registry. An unchanged job keeps its next run."""
         with self._registry.lock:
             timed = (it for it in self._registry.all() if it.trigger["type"] == "schedule")
             wanted = {it.name: it.trigger["cron"] for it in timed if it.enabled}
@@ -36,11 +36,11 @@ class Schedules:
             for name, _ in there.items() - wanted.items():
                 self.scheduler.remove(name)
             for name, cron in wanted.items() - there.items():
-                with contextlib.suppress(CronError):  # one such function must not stop all others
+                with contextlib.suppress(CronError):  # one bad schedule must not stop the others
                     self.scheduler.add(name, cron)
 
     def tick(self) -> None:
-        """Call what is due: once, however many of its times have passed."""
+        """Queue one call for each function that is due, however many runs it has missed."""
         with self._registry.lock:
             if not faults.on("never-ticks"):
                 self.scheduler.tick()

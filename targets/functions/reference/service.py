@@ -1,4 +1,4 @@
-"""The runtime as a whole, and its endpoints: a request comes in, a status and a body go out."""
+"""Assembles the reference runtime and routes requests to its endpoints."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ from fuzzfarm.targets.toolkit import faults
 
 
 class _Jobs(Folder):
-    """The folder of the jobs, as lasting as the databases beside it: nothing waits for the disk."""
+    """A job folder that skips syncing, like the runtime's databases, so that nothing waits for
+    disk.
+    """
 
     def sync(self, name: str) -> None:
         pass
@@ -33,7 +35,7 @@ class _Jobs(Folder):
 
 
 class Service:
-    """A runtime with its state in a folder. `key` has signed the tokens of its users."""
+    """A runtime that keeps its state in a folder. `key` verifies the tokens of its users."""
 
     def __init__(self, folder: pathlib.Path, key: str, around: Surroundings) -> None:
         jobs = _Jobs(folder / "jobs")
@@ -47,7 +49,7 @@ class Service:
             self.invoker.redactor.learn(function.config["environment"])
 
     def close(self) -> None:
-        """Finish the calls that wait, and close the files."""
+        """Finish the queued calls and close the files."""
         try:
             self.triggers.close()
         finally:
@@ -57,7 +59,7 @@ class Service:
     def handle(
         self, method: str, path: str, headers: Mapping[str, str], body: bytes
     ) -> tuple[int, bytes]:
-        """Status and body of the response. The names of `headers` are in lower case."""
+        """Handle a request, and return the status and body. Header names must be in lower case."""
         try:
             caller = self.caller(headers)
             match method, path.partition("?")[0].split("/")[1:]:
@@ -75,7 +77,7 @@ class Service:
             return failure.status, json.dumps({"error": str(failure)}).encode()
 
     def caller(self, headers: Mapping[str, str]) -> Caller:
-        """Who the token of a request says. Failure for one that is not valid."""
+        """Return the caller that the request's token identifies. Raise Failure if it is invalid."""
         if "authorization" not in headers:
             return Caller()
         token = headers["authorization"].partition(" ")[2]
@@ -119,7 +121,7 @@ class Service:
     def _deploy(self, told: Json) -> Function:
         name, now_s = model.checked_name(told.pop("name", None)), self._around.clock()
         function = model.changed(Function(str(uuid.uuid4()), name, now_s, now_s), told)
-        self.registry.require_free(name)  # before the dear part
+        self.registry.require_free(name)  # fail before the expensive compilation
         if not faults.on("invalid-deployed"):
             self._around.sandbox.compiled(function.wasm)
         with self.registry.lock:
@@ -148,7 +150,7 @@ class Service:
 
 
 def _read(body: bytes) -> Any:
-    """The JSON value of a body. Failure."""
+    """Parse a request body as JSON. Raise Failure (400) if it is invalid."""
     try:
         return json.loads(body or b"null")
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""Calls that nobody waits for: after the commit of a row, and when a schedule is due."""
+"""Runs the asynchronous calls that committed row changes and schedules trigger."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.toolkit import faults
 
 DEEPEST: Final = 4
-"""Triggers in a row, at most: a function may write the table that triggers it."""
+"""The longest chain of triggers. The limit is needed because a function may trigger itself."""
 WAITING: Final = 10_000
-"""Calls that may wait; further ones are dropped, and told."""
+"""The most calls that may be queued. Further calls are dropped with a warning."""
 Invoke = Callable[[Function, Json, Caller], object]
 
 
 class Triggers:
-    """A queue of calls, and the threads that make them."""
+    """A queue of calls, and the threads that run them."""
 
     def __init__(self, around: Surroundings, registry: Registry, invoke: Invoke) -> None:
         self._around, self._registry, self._invoke = around, registry, invoke
         self._threads = concurrent.futures.ThreadPoolExecutor(8)
         self._calls: set[concurrent.futures.Future[None]] = set()
-        """Calls that have not ended, or have met a bug of the runtime."""
+        """The calls that are unfinished, or that raised an exception because of a runtime bug."""
         self._lock = threading.Lock()
 
     def committed(self, change: Change, caller: Caller) -> None:
-        """Call whoever waits for this change, with the rights of who made it."""
+        """Queue each function that this change triggers, with the rights of the change's author."""
         event = {"trigger": "database", "timestamp": self._around.clock()}
         rights = SERVICE if faults.on("triggers-as-service") else caller
         deeper = dataclasses.replace(rights, depth=caller.depth + 1)
@@ -44,7 +44,7 @@ class Triggers:
                 self.queue(function, event | dataclasses.asdict(change), deeper)
 
     def queue(self, function: Function, event: Json, caller: Caller) -> None:
-        """Have a function called soon."""
+        """Queue a call to a function."""
         with self._lock:
             is_full = len(self._calls) >= (1 if faults.on("queued-dropped") else WAITING)
             if is_full or caller.depth > DEEPEST:
@@ -55,17 +55,17 @@ class Triggers:
         call.add_done_callback(lambda it: None if it.exception() else self._calls.discard(it))
 
     def wait(self) -> None:
-        """Wait until no call is left; raises the bug that one has met."""
+        """Wait until no call is left. Re-raise any unexpected exception from a call."""
         while calls := self._calls.copy():
             self._calls -= concurrent.futures.wait(calls).done
             for call in calls:
                 call.result()
 
     def close(self) -> None:
-        """Make the calls that wait, and end the threads."""
+        """Finish the queued calls and stop the threads."""
         with self._threads:
             self.wait()
 
     def _call(self, function: Function, event: Json, caller: Caller) -> None:
-        with contextlib.suppress(Failure):  # its record tells it
+        with contextlib.suppress(Failure):  # the call's record reports the failure
             self._invoke(function, event, caller)

@@ -1,4 +1,4 @@
-"""The check `machine`: mishaps of a cluster, after which it has to settle."""
+"""The check `machine`: a simulated cluster must converge after node and network failures."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ from fuzzfarm.targets.gossip.subjects import Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
-    """The state machine for a subject: without a store, only who is there is looked at."""
+    """Return the state machine for a subject. Without a store, only membership is checked."""
     base = Schedules if subject.has_store else Mishaps
     return type("Cluster", (base,), {"make": staticmethod(subject.make)})

@@ -1,4 +1,4 @@
-"""A cluster in a world of its own, and the agreement that it has to reach."""
+"""A cluster on a simulated network, and the checks that it converges."""
 
 from __future__ import annotations
 
@@ -12,21 +12,23 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 SETTLED_S: Final = 120.0
-"""Virtual seconds within which a cluster agrees once nothing disturbs it. A death is noticed within
-35 seconds, and who was away is asked again by chance."""
+"""The virtual seconds within which a cluster must converge after the last failure.
+
+A crash is detected within 35 seconds, and unreachable members are contacted again at random.
+"""
 STEADY_S: Final = 5.0
-"""Virtual seconds for which an agreement has to last: news may still be on their way."""
+"""The virtual seconds for which agreement must last, because updates may still be in transit."""
 BUSIEST: Final = 200
-"""Datagrams that a node sends in one second, at most, whatever happens."""
+"""The most datagrams that a node may send per second under any conditions."""
 HEARD_S: Final = 8.0
-"""Virtual seconds in which a goodbye is heard by all."""
+"""The virtual seconds within which all members must notice a graceful leave."""
 STRANGER: Final = "stranger"
 IDLE: Final = 20
-"""Datagrams that a node sends in one second when there is no news."""
+"""The most datagrams that a node may send per second when there are no updates."""
 
 
 class Cluster:
-    """Nodes, and the writes that may count. `make(host, join)` makes a node."""
+    """The nodes of a cluster and the model of its store. `make(host, join)` creates a node."""
 
     def __init__(
         self, make: Callable[[Host, tuple[str, ...]], Member], count: int, seed: int
@@ -36,7 +38,7 @@ class Cluster:
         self._make = make
         self.promises = Promises(self.world.loop.time)
         self.late_s = 0.0
-        """Longest delay of a link since the cluster last settled, in virtual seconds."""
+        """The longest link delay since the cluster last converged, in virtual seconds."""
         for number in range(count):
             host = self.world.host("abcdefgh"[number])
             self.places.append(Place(host, self._begin(host)))
@@ -45,17 +47,19 @@ class Cluster:
         join = tuple(place.host.address for place in self.places if place.host is not host)
         return host.start(self._make, join)
 
-    # Mishaps
+    # Injected failures
 
     def restart(self, place: Place) -> None:
-        """Start a new life of a node that ended."""
+        """Start a new incarnation of a node that has stopped."""
         place.life += 1
         place.since_s = self.world.loop.time()
         place.node = self._begin(place.host)
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
-        """Let time pass, and look after each step. Violation when a node talks without end, or goes
-        back to an older value."""
+        """Advance virtual time, and check the nodes after each step.
+
+        Raise a violation if the nodes flood the network or a node returns a stale value.
+        """
         left_s = seconds
         while left_s > 0.001:
             step_s = min(left_s, step_s)
@@ -69,13 +73,14 @@ class Cluster:
                 self.promises.look(place)
 
     def stranger(self) -> None:
-        """Somebody who does not know the secret tries to take part."""
+        """Start a node with the wrong secret that tries to join the cluster."""
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
         host.kill()
         host.start(self._make, tuple(place.host.address for place in self.places), secret=b"?")
 
     def say_goodbye(self, place: Place) -> None:
-        """A node leaves a cluster that agrees. Violation when the others do not notice at once."""
+        """Stop a node gracefully in a converged cluster, and check that the others notice
+        promptly."""
         self.settle()
         place.host.stop()
         self.run(HEARD_S)
@@ -84,8 +89,11 @@ class Cluster:
                 raise Violation("gossip: who said goodbye counts as there", other.name)
 
     def stay_calm(self, seconds: float, *, but: Place | None = None) -> None:
-        """Let time pass for a cluster that agrees. Violation when anybody changes its mind about a
-        member; `but` is one that has just begun, which takes a moment."""
+        """Advance time in a converged cluster, and check that its membership stays stable.
+
+        `but` is a node that has just started. If it is given, missing members are tolerated,
+        because they take a moment to be discovered.
+        """
         running = {place.name for place in self.running}
         for _ in range(round(seconds)):
             self.run(1.0)
@@ -98,27 +106,29 @@ class Cluster:
                     raise Violation("gossip: a member counts as gone without a reason", told)
 
     def must_have_forgotten(self) -> None:
-        """Violation when anybody still knows of a member that does not run."""
+        """Raise a violation if any node still lists a member that is not running."""
         running = {place.name for place in self.running}
         for place in self.running:
             if gone := sorted(place.node.members().keys() - running):
                 raise Violation("gossip: a member is never forgotten", f"{place.name} knows {gone}")
 
-    # What has to hold
+    # Invariants
 
     @property
     def running(self) -> list[Place]:
-        """Those whose program runs."""
+        """The hosts whose node is running."""
         return [place for place in self.places if place.host.is_running]
 
     def settle(self) -> None:
-        """Let all mishaps end, and time pass until the cluster agrees. Violation when it does not,
-        or agrees on something wrong."""
+        """Heal all failures and advance time until the cluster converges.
+
+        Raise a violation if it does not converge, or converges on a wrong state.
+        """
         self.world.network.heal()
         for place in self.places:
             place.host.resume()
         now_s = self.world.loop.time
-        self.run(2 * self.late_s)  # a datagram that comes twice takes twice as long
+        self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
         self.late_s = 0.0
         end_s = now_s() + SETTLED_S
         self._wait(self._who_is_wrong, end_s)
@@ -135,8 +145,11 @@ class Cluster:
         self.promises.judge(self.running, whole_s)
 
     def _forgetting_s(self) -> float:
-        """Virtual seconds for which the last write of a dead member may hide a key from those
-        only who have not forgotten that member yet."""
+        """Return the extra virtual seconds to allow while nodes differ in the members they list.
+
+        The last write of a dead member hides a key only on the nodes that have not yet forgotten
+        that member.
+        """
         known = {frozenset(place.node.members()) for place in self.running}
         return FORGET_S if len(known) > 1 else 0.0
 
@@ -170,5 +183,5 @@ class Cluster:
 
 
 def _seen(place: Place) -> set[str]:
-    """Names of the members that are there for a node."""
+    """Return the names of the members that a node considers alive."""
     return {name for name, there in place.node.members().items() if there}

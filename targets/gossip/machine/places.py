@@ -1,4 +1,4 @@
-"""A node as the machine sees it, and the host that it runs on."""
+"""The interfaces through which the state machine uses a node, its store and its host."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ class Member(Protocol):
     """A node of a cluster."""
 
     async def run(self) -> object:
-        """Take part in the cluster until it is cancelled."""
+        """Take part in the cluster until the task is cancelled."""
 
     def members(self) -> dict[str, bool]:
-        """Name of each member → whether it is there."""
+        """Return whether each known member is considered alive, by name."""
 
 
 class Keeper(Protocol):
-    """The store of a node."""
+    """The key-value store of a node."""
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
         """Write a key."""
@@ -28,26 +28,26 @@ class Keeper(Protocol):
         """Delete a key."""
 
     def get(self, key: str) -> bytes | None:
-        """The value, if there is one."""
+        """Return the value of a key, or None if it has none."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Place:
-    """A host of the cluster, and the node that runs on it; `life` counts those that did."""
+    """A host of the cluster and its current node. `life` counts the node's restarts."""
 
     host: Host
     node: Member
     life: int = 0
     since_s: float = 0.0
-    """Virtual second at which its life began."""
+    """The virtual time in seconds at which the current incarnation started."""
 
     @property
     def name(self) -> str:
-        """Name of the member."""
+        """The name of the member."""
         return self.host.name
 
     @property
     def store(self) -> Keeper:
-        """Store of the node."""
-        store: Keeper = self.node.store  # type: ignore[attr-defined]  # who is written to has one
+        """The key-value store of the node."""
+        store: Keeper = self.node.store  # type: ignore[attr-defined]  # only used with a store
         return store

@@ -1,4 +1,4 @@
-"""The model of the store: what clients wrote, and which values nodes may show because of it."""
+"""The model of the store, which records all writes and decides which values nodes may return."""
 
 from __future__ import annotations
 
@@ -11,49 +11,52 @@ from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
-"""Keys that are looked at all the time; others only when the cluster has settled."""
+"""The keys that are checked after every step. Other keys are checked only after convergence."""
 ROUNDING_S: Final = 0.01
-"""Virtual seconds around the end of a value in which it may be there or not."""
+"""The virtual seconds around an expiry time in which the value may be present or absent."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Write:
-    """A value that was written, or None for a deletion."""
+    """One write of a key. The value is None for a deletion."""
 
     value: bytes | None
     number: int
-    """Number of writes before it, of all keys."""
+    """The number of earlier writes to any key."""
     by: Place
     life: int
     end_s: float | None = None
-    """Virtual second at which it ends."""
+    """The virtual time in seconds at which the value expires."""
 
     @property
     def stands(self) -> bool:
-        """Whether the life of its writer goes on: a value is gone with it."""
+        """Whether the incarnation that wrote the value still runs.
+
+        Values vanish with their writer.
+        """
         return self.by.host.is_running and self.by.life == self.life
 
 
 class Promises:
-    """All writes to a cluster; `now_s` gives virtual seconds."""
+    """The history of all writes to a cluster. `now_s` returns the virtual time in seconds."""
 
     def __init__(self, now_s: Callable[[], float]) -> None:
         self.clocks_were_set = False
         self._now_s = now_s
         self._count = 0
         self._writes: dict[str, list[Write]] = {}
-        """Key → its writes, the oldest first."""
+        """The writes of each key, oldest first."""
         self._values: dict[bytes | None, Write] = {}
         self._settled: dict[str, Write | None] = {}
-        """Key → the write whose value it had when the cluster last agreed; None: it had none."""
+        """The write that each key had at the last convergence, or None if it had no value."""
         self._agreed_s = 0.0
         self._agreed_count = 0
-        """Number of writes before the cluster last agreed."""
+        """The number of writes before the last convergence."""
         self._seen: dict[tuple[Place, int, str], Write] = {}
-        """Node in one of its lives, and key → the write that it showed last."""
+        """The write that was last read, for each host, incarnation and key."""
 
     def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
-        """Write a value of so many bytes that nobody wrote before."""
+        """Write a unique value of at least `size` bytes."""
         value = (b"%d" % self._count).ljust(size, b".")
         place.store.set(key, value, ttl_s)
         self._values[value] = self._note(place, key, value, ttl_s)
@@ -71,14 +74,15 @@ class Promises:
         return write
 
     def look(self, place: Place) -> None:
-        """Violation when a node shows a value that has ended, or an older one of a writer than it
-        did before."""
+        """Raise a violation if a node returns an expired value, or reverts to a writer's older
+        one."""
         for key in filter(self._writes.__contains__, WATCHED):
             write = self._values.get(place.store.get(key))
             before = self._seen.get((place, place.life, key))
             if write is None:
                 if before is not None and before.by.name not in place.node.members():
-                    del self._seen[place, place.life, key]  # it will hear of that writer anew
+                    # The node will learn about that writer afresh.
+                    del self._seen[place, place.life, key]
                 continue
             if self._has_ended(write):
                 told = f"{key}: {place.name} has {_told(write.value)}"
@@ -89,23 +93,25 @@ class Promises:
             self._seen[place, place.life, key] = write
 
     def _has_ended(self, write: Write) -> bool:
-        """Whether a value has ended by every clock."""
+        """Return whether a value has certainly expired on every node's clock."""
         if write.end_s is None or self.clocks_were_set:
             return False
         return self._now_s() > write.end_s + ROUNDING_S
 
     def _is_older(self, write: Write, other: Write) -> bool:
-        """Whether a node can tell that a write came before another one of its writer. Lives are
-        numbered by the clock, so one that was set back hides their order for a moment."""
+        """Return whether a node can determine that `write` preceded `other` from the same writer.
+
+        Incarnations are numbered by the clock, so setting a clock back briefly hides their order.
+        """
         is_ordered = write.life == other.life or not self.clocks_were_set
         return write.by is other.by and is_ordered and write.number < other.number
 
     def difference(self, running: Sequence[Place]) -> str:
-        """A key that has another value here than there, in words; empty: there is none."""
+        """Describe a key whose value differs between nodes, or return an empty string."""
         for key in self._writes:
             shown = {place.store.get(key): place.name for place in running}
             if self.clocks_were_set and any(map(self._has_an_end, shown)):
-                shown.pop(None, None)  # it has ended by some clocks only
+                shown.pop(None, None)  # the value has expired on some clocks only
             if len(shown) > 1:
                 return f"{key}: " + ", ".join(f"{who} has {_told(it)}" for it, who in shown.items())
         return ""
@@ -114,8 +120,10 @@ class Promises:
         return value in self._values and self._values[value].end_s is not None
 
     def judge(self, running: Sequence[Place], whole_s: float) -> None:
-        """Violation when a value that all agree on is none of those that may count. `whole_s` is
-        the virtual second since which all have heard one another again."""
+        """Raise a violation if the nodes agree on a value that the model does not allow.
+
+        `whole_s` is the virtual time since which all nodes have been in contact again.
+        """
         for key in self._writes:
             allowed = self._allowed(key, whole_s - self._agreed_s)
             value = next(filter(None, (place.store.get(key) for place in running)), None)
@@ -127,20 +135,25 @@ class Promises:
         self._agreed_s, self._agreed_count = self._now_s(), self._count
 
     def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:
-        """Values that may count behind mishaps that lasted so many virtual seconds: the last one of
-        each writer since all agreed, and the one before where that may have survived them."""
+        """Return the values that a key may have after failures that lasted `apart_s` virtual
+        seconds.
+
+        These are each writer's last value since the previous convergence, and the value from that
+        convergence if it may have survived.
+        """
         since = [write for write in self._writes[key] if write.number >= self._agreed_count]
         before = self._outcomes(self._settled[key]) if key in self._settled else set()
         last = {write.by: write for write in since}.values()
         found = {value for write in last for value in self._outcomes(write)}
-        # Nobody may have heard of a write whose writer is gone. A deletion, or an end, may be
-        # forgotten before the owner of the older value is back.
+        # A write may never have spread if its writer is gone. A deletion or an expiry may be
+        # forgotten before the owner of the older value returns.
         if all(
             not one.stands or (apart_s > GRACE_S and None in self._outcomes(one)) for one in last
         ):
             found |= before
         if self.clocks_were_set:
-            # A late clock loses against what its writer has not heard of yet, or has forgotten.
+            # A write from a slow clock loses to values that its writer has not seen or has
+            # forgotten.
             is_new = any(write.by.since_s >= self._agreed_s for write in last)
             if is_new or apart_s > FORGET_S or None in before:
                 found |= before
@@ -149,7 +162,7 @@ class Promises:
         return found
 
     def _outcomes(self, write: Write | None) -> set[bytes | None]:
-        """Values that a key may have if this write counts."""
+        """Return the values that a key may have if this write wins."""
         if write is None or not write.stands or self._has_ended(write):
             return {None}
         if write.end_s is None:

@@ -1,4 +1,4 @@
-"""The steps of the check: what clients do, and what happens to machines and networks."""
+"""The rules of the state machine: client operations, and host and network failures."""
 
 from __future__ import annotations
 
@@ -17,89 +17,89 @@ PLACES = st.integers(0, 4)
 KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
 NOTICED_S = 40.0
-"""Virtual seconds behind which every silence is noticed."""
+"""The virtual seconds after which every silent node has been detected."""
 
 
 class Mishaps(RuleBasedStateMachine):
-    """Nodes under mishaps; once they are over, all members agree who is there."""
+    """A state machine that injects failures, after which all nodes must agree on the membership."""
 
     make: ClassVar[Any]
     cluster: Cluster
 
     @initialize(count=st.integers(2, 5), seed=st.integers(0, 9))
     def begin(self, count: int, seed: int) -> None:
-        """A cluster of a few nodes that know one another."""
+        """Start a small cluster and wait until it converges."""
         self.cluster = Cluster(type(self).make, count, seed)
         self.cluster.settle()
 
     def place(self, number: int) -> Place:
-        """One of the nodes."""
+        """Return the host with this number, modulo the size of the cluster."""
         found = self.cluster.places[number % len(self.cluster.places)]
         mark(found.name, self.cluster.world.loop.time())
         return found
 
     def target(self, one: int, other: int) -> int:
-        """The number of a node that is another one than the first."""
+        """Return the index of a node other than `one`, chosen by `other`."""
         count = len(self.cluster.places)
         return (one + 1 + other % (count - 1)) % count
 
     def link(self, one: int, other: int) -> Any:
-        """The way from one node to another one."""
+        """Return the one-way network link from one node to another."""
         source, target = self.place(one), self.place(self.target(one, other))
         return self.cluster.world.network.link(source.host.address, target.host.address)
 
     @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, 40.0)))
     def wait(self, seconds: float) -> None:
-        """Time passes."""
+        """Advance virtual time."""
         self.cluster.run(seconds)
 
     @rule()
     def settle(self) -> None:
-        """All mishaps are over: the cluster agrees."""
+        """Heal all failures and check that the cluster converges."""
         self.cluster.settle()
 
     @rule(one=PLACES, other=PLACES)
     def cut(self, one: int, other: int) -> None:
-        """Nothing gets through from one node to another; the way back stays."""
+        """Drop all traffic from one node to another, in that direction only."""
         self.link(one, other).is_cut = True
 
     @rule(one=PLACES, other=PLACES)
     def refuse(self, one: int, other: int) -> None:
-        """A node notices that it cannot send to another."""
+        """Make sending from one node to another fail with an error."""
         self.link(one, other).refuses = True
 
     @rule(one=PLACES, other=PLACES, seconds=st.sampled_from((0.5, 3.0, 20.0)))
     def delay(self, one: int, other: int, seconds: float) -> None:
-        """Datagrams from one node to another come late, behind those of others."""
+        """Delay the datagrams from one node to another, so that other traffic overtakes them."""
         self.link(one, other).delay_s = seconds
         self.cluster.late_s = max(self.cluster.late_s, seconds)
 
     @rule(one=PLACES, other=PLACES, count=st.integers(1, 5), twice=st.booleans())
     def lose(self, one: int, other: int, count: int, twice: bool) -> None:
-        """The next datagrams do not arrive, or arrive twice."""
+        """Drop or duplicate the next datagrams on a link."""
         link = self.link(one, other)
         link.lose, link.double = (0, count) if twice else (count, 0)
 
     @rule(first=st.integers(1, 4))
     def part(self, first: int) -> None:
-        """The network falls into two halves."""
+        """Partition the network into two groups."""
         addresses = [place.host.address for place in self.cluster.places]
         self.cluster.world.network.part(addresses[:first], addresses[first:])
 
     @rule()
     def heal(self) -> None:
-        """The network is whole again."""
+        """Remove all network failures."""
         self.cluster.world.network.heal()
 
     @rule(one=PLACES)
     def kill(self, one: int) -> None:
-        """A node dies."""
+        """Kill a node, unless it is the last one running."""
         if len(self.cluster.running) > 1:
             self.place(one).host.kill()
 
     @rule(one=PLACES, calm=st.booleans())
     def leave(self, one: int, calm: bool) -> None:
-        """A node says goodbye; when nothing else happens, all others hear it."""
+        """Stop a node gracefully. With `calm`, converge first and check that all others notice."""
         place = self.place(one)
         if len(self.cluster.running) < 2 or not place.host.is_running:
             return
@@ -110,12 +110,12 @@ class Mishaps(RuleBasedStateMachine):
 
     @rule()
     def stranger(self) -> None:
-        """Somebody who does not know the secret tries to take part."""
+        """Start a node with the wrong secret that tries to join the cluster."""
         self.cluster.stranger()
 
     @rule(one=PLACES, moves=st.booleans())
     def restart(self, one: int, moves: bool) -> None:
-        """A node is back, perhaps at another address."""
+        """Kill and restart a node, possibly at a new address."""
         place = self.place(one)
         place.host.kill()
         if moves:
@@ -124,27 +124,27 @@ class Mishaps(RuleBasedStateMachine):
 
     @rule(one=PLACES)
     def pause(self, one: int) -> None:
-        """A machine stands still."""
+        """Pause a host."""
         self.place(one).host.pause()
 
     @rule(one=PLACES, number=st.integers(0, 3))
     def hold_up(self, one: int, number: int) -> None:
-        """A part of a node waits for something else, while the rest goes on."""
+        """Pause one task of a node while its other tasks continue."""
         self.place(one).host.pause_task(number)
 
     @rule(one=PLACES)
     def resume(self, one: int) -> None:
-        """A machine that stood still goes on as if nothing had happened."""
+        """Resume a paused host."""
         self.place(one).host.resume()
 
     @rule(one=PLACES, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
     def set_clock(self, one: int, seconds: float) -> None:
-        """Somebody sets the clock of a machine."""
+        """Move the wall clock of one host forward or back."""
         self.place(one).host.skew_s += seconds
         self.cluster.promises.clocks_were_set = True
 
     def teardown(self) -> None:
-        """Whatever was done, the cluster settles in the end, and stays so."""
+        """Check that the cluster finally converges and stays converged."""
         cluster = getattr(self, "cluster", None)
         if cluster is not None:
             try:
@@ -156,30 +156,30 @@ class Mishaps(RuleBasedStateMachine):
 
 
 class Clients(Mishaps):
-    """Clients write at the same time; all members agree on the last write of each key."""
+    """A state machine that adds concurrent writes. All nodes must agree on the winning value."""
 
     def can_write(self, one: int) -> bool:
-        """Whether a node takes writes just now."""
+        """Return whether the node is running and not paused."""
         host = self.place(one).host
         return host.is_running and not host.is_paused
 
     @precondition(lambda self: self.cluster.running)
     @rule(one=PLACES, key=KEYS, size=st.sampled_from((1, 2000)), ttl=st.sampled_from((None, 15.0)))
     def write(self, one: int, key: str, size: int, ttl: float | None) -> None:
-        """Write a key; a large value does not travel with the gossip."""
+        """Write a key. A large value is transferred separately from the gossip."""
         if self.can_write(one):
             self.cluster.promises.write(self.place(one), key, size, ttl)
 
     @rule(one=PLACES, other=PLACES, key=KEYS)
     def write_at_once(self, one: int, other: int, key: str) -> None:
-        """Two nodes write a key in the same millisecond."""
+        """Write one key on two nodes in the same millisecond."""
         for number in (one, other):
             if self.can_write(number):
                 self.cluster.promises.write(self.place(number), key, 1)
 
     @rule(one=PLACES, key=KEYS, moves=st.booleans())
     def fail_early(self, one: int, key: str, moves: bool) -> None:
-        """A node that has just begun to work dies, and is back at once."""
+        """Restart a node twice in quick succession, writing a key in each incarnation."""
         self.restart(one, moves)
         self.cluster.promises.write(self.place(one), key, 1)
         self.cluster.run(0.2)
@@ -188,7 +188,7 @@ class Clients(Mishaps):
 
     @rule(one=PLACES, key=KEYS)
     def delete(self, one: int, key: str) -> None:
-        """Delete a key, whoever wrote it."""
+        """Delete a key, regardless of which node wrote it."""
         if self.can_write(one):
             self.cluster.promises.delete(self.place(one), key)
 
@@ -199,6 +199,6 @@ class Clients(Mishaps):
 
     @rule(one=PLACES, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
     def write_many(self, one: int, count: int, size: int) -> None:
-        """Write more keys than one datagram tells."""
+        """Write many keys, possibly more than fit into one datagram."""
         if self.can_write(one):
             self.fill(self.place(one), range(count), size)

@@ -1,1 +1,1 @@
-"""The check `members`: small clusters of real programs, which have to agree who is there."""
+"""The check `members`: small clusters of real programs must agree on their membership."""

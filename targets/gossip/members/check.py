@@ -1,4 +1,4 @@
-"""The suite `members`: real clusters, to which things happen that Hypothesis draws."""
+"""The suite `members`, which runs Hypothesis-generated failures against real clusters."""
 
 from __future__ import annotations
 
@@ -21,14 +21,16 @@ SCENARIOS: Final[dict[str, tuple[type[Members], int]]] = {
     "mishaps": (Mishaps, 6),
     "moves": (Moves, 2),
 }
-"""Name → what can happen, and the number of clusters that it happens to at scale 1."""
+"""The state machine of each scenario, and the number of clusters that it runs at scale 1."""
 STEPS: Final = 6
-"""Number of things that happen to one cluster."""
+"""The most steps that are run on one cluster."""
 
 
 def check(data: bytes, system: System) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when a cluster does not
-    agree who is there."""
+    """Run the scenario and scale that `data` names, and return its measurements.
+
+    Raise a violation if a cluster does not agree on its membership.
+    """
     name, scale = scenario.read(data, SCENARIOS)
     steps, count = SCENARIOS[name]
     folder = own_folder("fuzzfarm-members-")
@@ -48,10 +50,10 @@ def check(data: bytes, system: System) -> str:
 
 
 def play(steps: type[Members], system: System, folder: pathlib.Path, count: int) -> list[Cluster]:
-    """Clusters to which things happened, about `count` of them.
+    """Run the state machine on about `count` clusters, and return them.
 
-    When one breaks a promise, another one takes the same steps: Violation when that one breaks any,
-    too. Otherwise it was luck, and others follow.
+    If a cluster fails, the same steps are repeated on a new cluster. A violation is raised only if
+    that cluster fails too. Otherwise the failure counts as flaky, and the run continues.
     """
     clusters: list[Cluster] = []
     terms = {"system": system, "folder": folder, "clusters": clusters}
@@ -63,7 +65,8 @@ def play(steps: type[Members], system: System, folder: pathlib.Path, count: int)
             break
         except Flaky:
             failures = [it.failure for it in clusters[before:] if it.failure is not None]
-            if not failures:  # Hypothesis complains of the steps: our own bug
+            # Hypothesis found the rules themselves flaky, which is a bug in this check.
+            if not failures:
                 raise
             if len(failures) > 1:
                 raise failures[0] from None
@@ -77,7 +80,7 @@ def _run(machine: type[Members], count: int) -> None:
         stateful_step_count=STEPS,
         deadline=None,
         database=None,
-        phases=[Phase.generate],  # each smaller one would take a minute
+        phases=[Phase.generate],  # each shrinking attempt would take a minute
         report_multiple_bugs=False,
         suppress_health_check=list(HealthCheck),
     )

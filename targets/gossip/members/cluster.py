@@ -1,4 +1,4 @@
-"""A small cluster of real programs, what is done to them, and what they have to see afterwards."""
+"""A small cluster of real processes, with failure injection and membership checks."""
 
 from __future__ import annotations
 
@@ -18,20 +18,24 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import StartError
 
 PATIENCE_S: Final = 90.0
-"""Wall seconds that a cluster has to agree. Members of serf hear within 15 s what they missed, and
-let a name move after 30."""
+"""The wall-clock seconds within which a cluster must converge.
+
+A serf agent catches up on missed updates within 15 s, and lets a name move to another address after
+30 s.
+"""
 LOOK_S: Final = 0.1
-"""Wall seconds between two looks at a cluster."""
+"""The wall-clock seconds between two polls of a cluster."""
 LONGEST_S: Final = 3.0
-"""Most that one look counts: this process may have stood still meanwhile, and its cluster, too."""
+"""The most seconds counted for one poll, since this process and its cluster may have been
+paused."""
 DYING_S: Final = 20.0
-"""Wall seconds that a process has to end."""
+"""The wall-clock seconds within which a process must exit."""
 _numbers: Final = itertools.count()
 
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Place:
-    """A name and an IP address, at which a member runs, or has run."""
+    """A member name and IP address, with the process that runs there, if any."""
 
     name: str
     address: str
@@ -40,45 +44,47 @@ class Place:
 
 
 class Cluster:
-    """Members that know one another. `folder` is for what they keep on the disk."""
+    """A cluster of member processes, which keep their persistent state in `folder`."""
 
     def __init__(self, system: System, folder: pathlib.Path) -> None:
         self.places: list[Place] = []
         self.agreed_s: list[float] = []
-        """Wall seconds that each agreement took."""
+        """The wall-clock seconds that each convergence took."""
         self.told: list[str] = []
-        """What happened, in words."""
+        """The descriptions of the events so far, in order."""
         self.failure: Violation | None = None
-        """The promise that it broke."""
+        """The violation that occurred in this cluster, if any."""
         self.unmeasured: machine_load.MachineBusyError | None = None
-        """The error for an agreement that came late on a busy machine. It is raised after the last
-        cluster, because Hypothesis would take it for a failure and repeat the steps."""
+        """The error for a convergence that was late on a busy machine.
+
+        It is raised after the last cluster, because Hypothesis would take it for a failure and
+        repeat the steps.
+        """
         self._system = system
         self._folder = folder
         self._names = map(chr, itertools.count(ord("a")))
         self._left: dict[str, str] = {}
-        """Name → identity of who said goodbye and is not back."""
+        """The identity of each member that left gracefully and has not returned, by name."""
 
     @property
     def awake(self) -> list[Place]:
-        """Places with a member that runs, and does not stand still."""
+        """The members that are running and not paused."""
         return [it for it in self.places if it.member is not None and not it.is_paused]
 
-    # What can happen
+    # Events
 
     def add(self) -> None:
-        """Start a member that nobody knows, at an address that nobody had."""
+        """Start a member with a new name at a new address."""
         self._add(_new_address())
 
     def replace(self, place: Place) -> None:
-        """Start a member that nobody knows at the address of one that ended."""
+        """Start a member with a new name at the address of a member that has stopped."""
         self.told.append(f"the address of {place.name} gets another member")
         self.places.remove(place)
         self._add(place.address)
 
     def start(self, place: Place) -> None:
-        """Start the member of a place, which was there before or not. Violation when it does not
-        come up."""
+        """Start or restart a member. Raise a violation if it does not come up."""
         self.told.append(f"{place.name} starts")
         try:
             place.member = self._system.start(place.name, place.address, self._folder)
@@ -86,22 +92,22 @@ class Cluster:
             raise self._broken("gossip: a member does not start", str(error)) from None
         self._left.pop(place.name, None)
         for identity in self._left.values():
-            place.member.forget(identity)  # it may have been away when they left
+            place.member.forget(identity)  # this member may have been down when the other one left
         self._introduce(place, place.member)
 
     def kill(self, place: Place) -> None:
-        """End a member at once."""
+        """Kill a member with SIGKILL."""
         self.told.append(f"{place.name} is killed")
         self._end(place)
 
     def pause(self, place: Place) -> None:
-        """Let a member stand still."""
+        """Pause a member with SIGSTOP."""
         self.told.append(f"{place.name} stands still")
         place.is_paused = True
         _send(place, signal.SIGSTOP)
 
     def bring_back(self, place: Place) -> None:
-        """Let a member that stands still go on as if nothing had happened; start one that ended."""
+        """Resume a paused member, or restart one that has stopped."""
         if place.member is None:
             self.start(place)
             return
@@ -110,11 +116,11 @@ class Cluster:
         _send(place, signal.SIGCONT)
 
     def leave(self, place: Place) -> None:
-        """Have a member say goodbye, and end. Violation when it does not."""
+        """Make a member leave gracefully. Raise a violation if its process does not exit."""
         self.told.append(f"{place.name} says goodbye")
         member = place.member
-        assert member is not None  # who does not run has nothing to say
-        with contextlib.suppress(SilentError):  # it counts what the others heard
+        assert member is not None  # only a running member can leave
+        with contextlib.suppress(SilentError):  # only the other members' view matters
             member.leave()
         if member.process.ended(DYING_S) is None:
             raise self._broken("gossip: a member says goodbye, and stays", place.name)
@@ -125,12 +131,12 @@ class Cluster:
                 other.member.forget(member.identity)
 
     def move(self, place: Place) -> None:
-        """Give a place that is empty another address."""
+        """Give a stopped member a new address."""
         self.told.append(f"{place.name} gets another address")
         place.address = _new_address()
 
     def close(self) -> None:
-        """End all members."""
+        """Kill all members."""
         for place in self.places:
             self._end(place)
 
@@ -139,11 +145,13 @@ class Cluster:
         self.places.append(place)
         self.start(place)
 
-    # What has to hold
+    # Invariants
 
     def settle(self, steady_s: float = 0.0) -> None:
-        """Wait until all who are awake see just one another, for so many seconds. Violation when
-        that takes too long, or one of them ended."""
+        """Wait until the active members have seen exactly one another for `steady_s` seconds.
+
+        Raise a violation if that takes too long or a member exits.
+        """
         try:
             self._agree(steady_s)
         except machine_load.MachineBusyError as error:
@@ -169,14 +177,14 @@ class Cluster:
         raise self._broken(*wrong)
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
-        """The name of the first promise that does not hold now, and who sees what."""
+        """Return the key and details of the first invariant that is broken, or None."""
         for place in self.places:
             if place.is_paused:
-                _send(place, signal.SIGSTOP)  # a run whose checks take turns wakes all it started
+                _send(place, signal.SIGSTOP)  # a time-sliced run resumes all of its processes
         found: list[tuple[str, str]] = []
         silent: list[str] = []
         for place in self.awake:
-            assert place.member is not None  # it runs
+            assert place.member is not None  # `awake` lists only running members
             self._must_run(place, place.member)
             try:
                 seen = place.member.sees()
@@ -192,7 +200,7 @@ class Cluster:
         return oracle, "; ".join([detail, *silent])
 
     def _wrong_in(self, name: str, seen: Mapping[str, bool]) -> Iterator[tuple[str, str]]:
-        """Promises that what this member sees breaks."""
+        """Yield the key and details of each invariant that this member's view breaks."""
         names = {place.name for place in self.awake}
         there = {other for other, is_there in seen.items() if is_there}
         told = f"{name} sees {_list(there)}, there are {_list(names)}"
@@ -204,15 +212,17 @@ class Cluster:
             yield "gossip: who said goodbye counts as lost", f"{name} misses {_list(missed)}"
 
     def _introduce(self, place: Place, member: Member) -> None:
-        """Have a member meet all others that are awake: what one alone hears may take half a minute
-        to get around."""
+        """Make a member join all other active members.
+
+        After contacting only one of them, the update could take half a minute to spread.
+        """
         others = [it.address for it in self.awake if it is not place]
         if others:
-            with contextlib.suppress(SilentError):  # it is asked again while it knows nobody
+            with contextlib.suppress(SilentError):  # the join is retried while the member is alone
                 member.join(others)
 
     def _must_run(self, place: Place, member: Member) -> None:
-        """Violation when a member ended by itself."""
+        """Raise a violation if the member's process has exited unexpectedly."""
         code = member.process.ended()
         if code is None:
             return
@@ -227,19 +237,22 @@ class Cluster:
         place.member, place.is_paused = None, False
 
     def _broken(self, oracle: str, detail: str) -> Violation:
-        """The error for a broken promise, with all that happened before."""
+        """Record and return a violation whose details list all earlier events."""
         self.failure = Violation(oracle, f"{detail}. Before: {', '.join(self.told)}")
         return self.failure
 
 
 def _new_address() -> str:
-    """An IP address on loopback that no other process uses for a cluster, nor this one for long."""
+    """Return a loopback address derived from the process ID, so that clusters do not collide.
+
+    This process reuses an address only after 250 others.
+    """
     pid = os.getpid()
     return f"127.{128 + (pid >> 8) % 127}.{pid % 256}.{1 + next(_numbers) % 250}"
 
 
 def _send(place: Place, number: signal.Signals) -> None:
-    """Signal a member, if it runs."""
+    """Send a signal to a member, if it is running."""
     if place.member is not None and place.member.process.ended() is None:
         os.kill(place.member.process.pid, number)
 

@@ -1,4 +1,4 @@
-"""Clusters of HashiCorp's `serf`: each agent answers over a protocol of MessagePack."""
+"""Runs HashiCorp `serf` agents and controls them through their MessagePack RPC protocol."""
 
 from __future__ import annotations
 
@@ -13,20 +13,26 @@ from fuzzfarm.targets.gossip.members.system import SilentError
 from fuzzfarm.targets.toolkit.world.process import ServerProcess
 
 PORT: Final = 27946
-"""Number of the port on which agents gossip, at the address of each. It is not the one that
-a service of the system may have at all addresses."""
+"""The gossip port at each agent's address.
+
+It differs from the default port, on which a system service may be listening at all addresses.
+"""
 ASKED_AT: Final = 27373
-"""Number of the TCP port on which an agent takes commands."""
+"""The TCP port on which an agent accepts commands."""
 ANSWERS_S: Final = 2.0
-"""Wall seconds that an agent has for an answer."""
+"""The wall-clock seconds within which an agent must reply."""
 GOODBYE_S: Final = 10.0
-"""Wall seconds that it has to say goodbye: it waits for up to 5 s until others have heard it."""
+"""The wall-clock seconds allowed for leaving.
+
+An agent waits up to 5 s for its message to spread.
+"""
 _LEFT: Final = b"left"
 _THERE: Final = b"alive"
 
 
 class Agent:
-    """One agent. `key` is the secret of its cluster, 32 bytes in base64; empty: there is none."""
+    """One serf agent. `key` is the cluster's 32-byte secret in base64, or empty for no
+    encryption."""
 
     def __init__(self, name: str, address: str, folder: pathlib.Path, key: str) -> None:
         self.identity = name
@@ -39,12 +45,12 @@ class Agent:
         self.process = ServerProcess(lambda _port: words, lambda _port: self._answers())
 
     def join(self, addresses: Sequence[str]) -> None:
-        """Get to know the agents at these addresses."""
+        """Join the agents at these addresses."""
         known = [f"{address}:{PORT}" for address in addresses]
         self._ask("join", {"Existing": known, "Replay": False}, has_reply=True)
 
     def sees(self) -> dict[str, bool]:
-        """Members by name."""
+        """Return whether each member is alive, by name, omitting members that have left."""
         members = self._ask("members", has_reply=True)[b"Members"]
         return {
             member[b"Name"].decode(): member[b"Status"] == _THERE
@@ -53,11 +59,11 @@ class Agent:
         }
 
     def leave(self) -> None:
-        """Tell the others, and end."""
+        """Leave the cluster gracefully and exit."""
         self._ask("leave", patience_s=GOODBYE_S)
 
     def forget(self, identity: str) -> None:
-        """Nothing: the goodbye itself was heard."""
+        """Do nothing, because serf announces a departure itself."""
 
     def _answers(self) -> bool:
         try:
@@ -74,7 +80,10 @@ class Agent:
         has_reply: bool = False,
         patience_s: float = ANSWERS_S,
     ) -> Any:
-        """The reply to one command, if it has any besides its error."""
+        """Send a command, and return its reply body if `has_reply` is set.
+
+        Raise SilentError on failure.
+        """
         sent = [{"Command": "handshake", "Seq": 0}, {"Version": 1}, {"Command": command, "Seq": 1}]
         data = b"".join(map(msgpack.packb, sent if body is None else [*sent, body]))
         try:
@@ -90,7 +99,7 @@ class Agent:
 
 
 class Serf:
-    """The `serf` on PATH, with the quickest of its own profiles."""
+    """The `serf` program on PATH, run with its fastest timing profile."""
 
     notices_s = 6.0
 
@@ -98,5 +107,5 @@ class Serf:
         self.key = key
 
     def start(self, name: str, address: str, folder: pathlib.Path) -> Agent:
-        """A new agent."""
+        """Start an agent."""
         return Agent(name, address, folder, self.key)

@@ -1,4 +1,4 @@
-"""The steps of the check: what happens to members, drawn by Hypothesis. Each takes real seconds."""
+"""The rules of the check `members`, which Hypothesis draws. Each step takes real seconds."""
 
 from __future__ import annotations
 
@@ -13,24 +13,24 @@ from fuzzfarm.targets.gossip.members.cluster import Cluster, Place
 from fuzzfarm.targets.gossip.members.system import System
 
 MOST: Final = 5
-"""Members of a cluster."""
+"""The largest number of members in a cluster."""
 PLACES: Final = st.integers(0, MOST - 1)
 NOTICED: Final = st.booleans()
-"""Whether the others notice a step before the next one is taken."""
+"""The strategy for whether the cluster may converge before the next step."""
 
 
 class Members(RuleBasedStateMachine):
-    """A cluster that agrees in the end, and stays so."""
+    """A state machine whose cluster must finally converge and stay converged."""
 
     system: ClassVar[System]
     folder: ClassVar[pathlib.Path]
     clusters: ClassVar[list[Cluster]]
-    """Those that were made so far."""
+    """The clusters that have been created so far."""
     cluster: Cluster
 
     @initialize(count=st.integers(3, MOST))
     def begin(self, count: int) -> None:
-        """Start a cluster of a few members that know one another."""
+        """Start a small cluster and wait until it converges."""
         folder = self.folder / str(len(self.clusters))
         folder.mkdir()
         self.cluster = Cluster(self.system, folder)
@@ -40,20 +40,20 @@ class Members(RuleBasedStateMachine):
         self.cluster.settle()
 
     def place(self, number: int) -> Place:
-        """One of the places."""
+        """Return the member with this number, modulo the size of the cluster."""
         return self.cluster.places[number % len(self.cluster.places)]
 
     def wait(self, noticed: bool) -> None:
-        """Let the cluster agree, if it has the time."""
+        """Wait until the cluster converges, if `noticed` is set."""
         if noticed:
             self.cluster.settle()
 
     def teardown(self) -> None:
-        """Whatever was done, the cluster agrees in the end, and stays so."""
+        """Check that the cluster finally converges and stays converged, then stop it."""
         cluster = getattr(self, "cluster", None)
         if cluster is not None:
             try:
-                # Hypothesis gives some schedules up before their first step.
+                # Hypothesis abandons some runs before their first step.
                 if cluster.failure is None and len(cluster.told) > len(cluster.places):
                     cluster.settle(steady_s=self.system.notices_s)
             finally:
@@ -61,42 +61,47 @@ class Members(RuleBasedStateMachine):
 
 
 class Mishaps(Members):
-    """Members that go away, and come back as who they were: whom a step finds away is back."""
+    """A state machine in which members fail and return under the same name and address.
+
+    A rule that selects a member that is already down brings that member back instead.
+    """
 
     @rule(one=PLACES, noticed=NOTICED)
     def kill(self, one: int, noticed: bool) -> None:
-        """A member dies."""
+        """Kill a member."""
         self._strike(one, self.cluster.kill, noticed)
 
     @rule(one=PLACES, noticed=NOTICED)
     def pause(self, one: int, noticed: bool) -> None:
-        """A member stands still."""
+        """Pause a member."""
         self._strike(one, self.cluster.pause, noticed)
 
     @rule(one=PLACES, noticed=NOTICED)
     def leave(self, one: int, noticed: bool) -> None:
-        """A member says goodbye."""
+        """Make a member leave gracefully."""
         self._strike(one, self.cluster.leave, noticed)
 
     def _strike(self, one: int, harm: Callable[[Place], None], noticed: bool) -> None:
         awake, place = self.cluster.awake, self.place(one)
         if place not in awake:
             self.cluster.bring_back(place)
-        elif len(awake) > 1:  # somebody has to see it
+        elif len(awake) > 1:  # another member must remain to observe the failure
             harm(place)
         self.wait(noticed)
 
 
 class Moves(Members):
-    """Members that die and come back as somebody else.
+    """A state machine in which killed members return with a new address or a new name.
 
-    Nobody stands still here: if all others move meanwhile, nobody is left who knows where he is.
+    No member is paused here. If all others moved during the pause, that member could not find them.
     """
 
     @rule(one=PLACES)
     def move(self, one: int) -> None:
-        """A member is back under its name, at another address. Until the others know that it is
-        dead, the name has an owner."""
+        """Kill a member and restart it under the same name at a new address.
+
+        The name stays taken until the other members have detected the crash.
+        """
         place = self.place(one)
         self.cluster.kill(place)
         self.cluster.settle()
@@ -105,7 +110,7 @@ class Moves(Members):
 
     @rule(one=PLACES, noticed=NOTICED)
     def replace(self, one: int, noticed: bool) -> None:
-        """Somebody new starts at the address of a member that died."""
+        """Kill a member and start one with a new name at its address."""
         place = self.place(one)
         self.cluster.kill(place)
         self.wait(noticed)

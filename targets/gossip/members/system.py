@@ -1,4 +1,4 @@
-"""What the check asks of a program that makes clusters, whatever it is."""
+"""The interface that a clustering program's adapter must implement for the check `members`."""
 
 from __future__ import annotations
 
@@ -10,37 +10,43 @@ from fuzzfarm.targets.toolkit.world.process import ServerProcess
 
 
 class SilentError(Exception):
-    """The error of a member that does not answer, or refuses what it is asked."""
+    """A member did not reply, or rejected a command."""
 
 
 class Member(Protocol):
-    """One running program that takes part in a cluster."""
+    """One running process that takes part in a cluster."""
 
     process: ServerProcess
     identity: str
-    """What the program calls itself among others; it may be more than its name."""
+    """The ID by which other members know this process. It may differ from the member's name."""
 
     def join(self, addresses: Sequence[str]) -> None:
-        """Get to know the members at these IP addresses. SilentError when nobody takes it."""
+        """Join the members at these IP addresses. Raise SilentError if the join fails."""
 
     def sees(self) -> dict[str, bool]:
-        """Name of each member that it knows → whether it is there. Who said goodbye is not among
-        them. SilentError."""
+        """Return whether each known member is alive, by name, omitting members that have left.
+
+        Raise SilentError if this member does not reply.
+        """
 
     def leave(self) -> None:
-        """Say goodbye, and end. SilentError."""
+        """Leave the cluster gracefully and exit. Raise SilentError if the command fails."""
 
     def forget(self, identity: str) -> None:
-        """Hear from whoever runs the cluster that another member has left, where the program needs
-        to be told. One that stands still hears it when it goes on."""
+        """Notify this member that another has left, if the program requires that of its operator.
+
+        A paused member receives the notification when it resumes.
+        """
 
 
 class System(Protocol):
-    """A program that makes clusters."""
+    """A program whose processes form a cluster."""
 
     notices_s: float
-    """Wall seconds in which members notice a silence, where nothing else happens."""
+    """The wall-clock seconds within which an otherwise quiet cluster detects a silent member."""
 
     def start(self, name: str, address: str, folder: pathlib.Path) -> Member:
-        """A new member at an IP address of its own. In `folder` it keeps what it has to know when
-        it starts again. StartError when it does not come up."""
+        """Start a member at its own IP address. Raise StartError if it does not come up.
+
+        The member keeps the state that it needs for a restart in `folder`.
+        """

@@ -1,1 +1,1 @@
-"""A node of a gossiping cluster: who is there, and a small store that all of them have."""
+"""The reference gossip node, with membership tracking and a small replicated store."""

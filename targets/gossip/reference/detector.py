@@ -1,4 +1,4 @@
-"""A failure detector: a member is dead when its next sign of life is far later than usual."""
+"""A failure detector that considers a member dead when its heartbeat is far later than usual."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from typing import Final
 from fuzzfarm.targets.toolkit import faults
 
 MOST: Final = 8.0
-"""Longest silence of a member that is there, in usual gaps."""
+"""The longest silence of a live member, as a multiple of its mean heartbeat interval."""
 PRIOR: Final = (5, 25.0)
-"""Gaps, and their sum in seconds, that everybody begins with: few samples are no rule."""
+"""The initial count and sum in seconds of intervals, which keep a few samples from dominating."""
 LONGEST_S: Final = 10.0
-"""A longer gap is a mishap, and says nothing of what is usual."""
+"""The longest interval that is sampled. A longer one indicates a failure, not normal timing."""
 WINDOW: Final = 1000
-"""Number of gaps that count."""
+"""The number of intervals over which the mean is taken."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -26,13 +26,13 @@ class _Signs:
 
 
 class Detector:
-    """Signs of life by member; times are those of a clock that nobody sets, in seconds."""
+    """The heartbeat statistics of each member. Times are seconds on a monotonic clock."""
 
     def __init__(self) -> None:
         self._signs: dict[str, _Signs] = {}
 
     def note(self, name: str, now_s: float) -> None:
-        """A sign of life."""
+        """Record a heartbeat of a member."""
         signs = self._signs.get(name)
         if signs is None:
             self._signs[name] = _Signs(now_s)
@@ -48,18 +48,19 @@ class Detector:
             signs.sum_s += gap_s
 
     def forget(self, name: str) -> None:
-        """Begin anew with a member, as it did itself."""
+        """Discard the statistics of a member, so that they start afresh."""
         self._signs.pop(name, None)
 
     def is_alive(self, name: str, now_s: float) -> bool:
-        """Whether it is there: at least two signs, the last one not too long ago."""
+        """Return whether a member has sent at least two heartbeats, the last one recently
+        enough."""
         signs = self._signs.get(name)
         if signs is None or (signs.count == 1 and not faults.on("hearsay-is-life")):
             return False
         return self.silence(name, now_s) <= MOST
 
     def silence(self, name: str, now_s: float) -> float:
-        """Length of its silence, in usual gaps."""
+        """Return the time since a member's last heartbeat, as a multiple of its mean interval."""
         signs = self._signs.get(name)
         if signs is None:
             return 0.0

@@ -1,4 +1,4 @@
-"""Bugs that can be planted in the reference node, by name: most are those of real clusters."""
+"""The bugs that can be injected into the reference node. Most have occurred in real clusters."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fuzzfarm.targets.toolkit.kinds import Fault
 
 FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
     {
-        # What members know of one another
+        # State synchronization
         "part-is-all": Fault("a part of the news counts as all of it, and the rest never comes"),
         "count-in-a-byte": Fault("more than 255 entries in a datagram are counted modulo 256"),
         "takes-gaps": Fault("an answer to an earlier question counts, though news are missing"),
@@ -19,7 +19,7 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "forgets-without-trace": Fault("deletions are forgotten, and who was away never hears"),
         "tells-all-at-once": Fault("an answer is larger than a datagram, and never arrives"),
         "trusts-short-lists": Fault("a digest with too few numbers ends a node", checks=("bytes",)),
-        # Who is there
+        # Membership
         "keeps-who-has-left": Fault("members that said goodbye are never forgotten"),
         "learns-the-forgotten": Fault("nodes teach one another a dead member again, for ever"),
         "hearsay-is-life": Fault("a dead member counts as there for whoever first hears of it"),

@@ -1,4 +1,4 @@
-"""The program of a node: rounds of gossip, what it hears, and large values for others."""
+"""The main loop of a node: gossip rounds, incoming datagrams and transfers of large values."""
 
 from __future__ import annotations
 
@@ -24,29 +24,29 @@ from fuzzfarm.targets.gossip.reference.wire import (
 from fuzzfarm.targets.toolkit import faults
 
 MOST_BYTES: Final = 60_000
-"""Size of a datagram that a node sends, at most."""
+"""The largest datagram that a node sends, in bytes."""
 TALK: Final = 2
-"""Datagrams that a talk may have behind the first."""
+"""The number of replies that may follow the first datagram of an exchange."""
 ASKED_AT_ONCE: Final = 8
-"""Large values that a node asks for in one round."""
+"""The most large values that a node requests in one round."""
 SEEKS: Final = 0.5
-"""Share of rounds in which a node tries an address to join at which it sees nobody."""
+"""The fraction of rounds in which a node contacts a join address that has no live member."""
 LARGEST: Final = 64 << 20
 _LENGTH: Final = struct.Struct(">I")
 
 
 class Machine(Protocol):
-    """Machine that a node runs on."""
+    """The host that a node runs on."""
 
     name: str
     address: str
     random: random.Random
 
     def time(self) -> float:
-        """Seconds since 1970, as its clock shows them."""
+        """Return the wall-clock time in seconds since 1970."""
 
     def monotonic(self) -> float:
-        """Seconds of a clock that nobody sets."""
+        """Return the time of a monotonic clock in seconds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -56,19 +56,19 @@ class Settings:
     cluster: str = "farm"
     secret: bytes = b"fuzzfarm"
     port: int = 7946
-    """Number of the port for datagrams; large values have the next one."""
+    """The port for datagrams. Large values are served on the next port."""
     interval_s: float = 1.0
     fanout: int = 3
     small_bytes: int = 512
-    """Size up to which values travel with the gossip."""
+    """The largest value, in bytes, that is sent inside the gossip."""
     grace_s: float = 3600.0
-    """Seconds for which deletions are remembered."""
+    """The seconds for which deletions are remembered."""
     forget_s: float = 86_400.0
-    """Seconds for which members that are gone are remembered."""
+    """The seconds for which dead or departed members are remembered."""
 
 
 class Node:
-    """A member of a cluster; `join` are addresses of others."""
+    """A member of a cluster. `join` holds the addresses of other members to contact."""
 
     def __init__(
         self, host: Machine, join: tuple[str, ...] = (), settings: Settings = Settings()
@@ -82,20 +82,20 @@ class Node:
         self._state = State(own, host.random, self._now_s)
         self._detector = Detector()
         self._gone_s: dict[str, float] = {}
-        """Member → since when it is gone."""
+        """The time since which each dead or departed member has been gone."""
         self.store = Store(self._state, host.time, self.is_there, settings.small_bytes)
         self._transport: Any = None
         self._subscribers: list[Callable[[], None]] = []
         self._asked: dict[str, asyncio.Task[None]] = {}
 
-    # What others may ask
+    # Public interface
 
     def members(self) -> dict[str, bool]:
-        """Name of each member → whether it is there."""
+        """Return whether each known member is considered alive, by name."""
         return {name: self.is_there(name) for name in self._state.members}
 
     def is_there(self, name: str) -> bool:
-        """Whether a member is there; a node always sees itself."""
+        """Return whether a member is considered alive. A node always considers itself alive."""
         if name == self._state.own.name:
             return True
         member = self._state.members.get(name)
@@ -103,19 +103,19 @@ class Node:
         return not left and self._detector.is_alive(name, self._now_s())
 
     def subscribe(self, notify: Callable[[], None]) -> None:
-        """Have `notify` called whenever entries of others have arrived."""
+        """Call `notify` whenever updates from other members arrive."""
         self._subscribers.append(notify)
 
     def spread(self) -> None:
-        """Talk to all members now, for news that cannot wait for their round."""
+        """Gossip with all members immediately, for updates that cannot wait for the next round."""
         self._state.own.heartbeat += 1
         addresses = [member.address for member in self._state.members.values()]
         self._tell(Message(self._state.digest(), asks=TALK), *addresses)
 
-    # The program
+    # Main loop
 
     async def run(self) -> None:
-        """Take part until it is cancelled; then say goodbye."""
+        """Take part in the cluster until cancelled, then announce the departure."""
         loop = asyncio.get_running_loop()
         address = (self._host.address, self.settings.port)
         transport, _ = await loop.create_datagram_endpoint(
@@ -135,13 +135,13 @@ class Node:
             transport.close()
 
     def _now_s(self) -> float:
-        """Seconds of a clock that nobody sets."""
+        """Return the time of the host's monotonic clock in seconds."""
         if faults.on("lives-by-the-wall-clock"):
             return self._host.time()
         return self._host.monotonic()
 
     def _there(self) -> list[Member]:
-        """The other members that were there in the last round."""
+        """Return the other members that were alive in the last round."""
         return [
             member
             for name, member in self._state.members.items()
@@ -149,7 +149,7 @@ class Node:
         ]
 
     def _round(self) -> None:
-        """Tell a few others what this node knows; they answer with what it does not."""
+        """Send this node's digest to a few members, which reply with the updates that it lacks."""
         now_s, settings, chance = self._now_s(), self.settings, self._host.random
         self._state.own.heartbeat += 1
         self.store.tidy()
@@ -174,7 +174,9 @@ class Node:
         return faults.on("forgets-who-is-away")
 
     def _forget(self, now_s: float) -> None:
-        """Note who is gone since when, and forget who is gone for long."""
+        """Record since when each member has been gone, and forget those gone for longer than the
+        limit.
+        """
         for name in list(self._state.members):
             if self.is_there(name):
                 self._gone_s.pop(name, None)
@@ -188,14 +190,14 @@ class Node:
     # Datagrams
 
     def _tell(self, message: Message, *addresses: tuple[str, int]) -> None:
-        """Send a message to all of these but this node."""
+        """Send a message to each of these addresses, except this node's own."""
         data = encode(self._key, message)
         for address in addresses:
             if address != self._state.own.address:
                 self._transport.sendto(data, address)
 
     def _cannot_send(self, _error: Exception) -> None:
-        """There is no way to somebody just now; he is silent for us, and that is noticed."""
+        """Ignore a send error. The failure detector will notice that the member is unreachable."""
         if faults.on("gives-up-sending"):
             self._transport.close()
 
@@ -224,7 +226,10 @@ class Node:
                 self._asked[digest] = asyncio.create_task(self._fetch(digest, name))
 
     async def _fetch(self, digest: str, name: str) -> None:
-        """Get a large value from the member that wrote it; the next round tries again."""
+        """Fetch a large value from the member that wrote it.
+
+        A failure is retried in the next round.
+        """
         host, port = self._state.members[name].address
         try:
             async with asyncio.timeout(10 * self.settings.interval_s):
@@ -240,7 +245,7 @@ class Node:
             del self._asked[digest]
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Give large values to those who know the secret."""
+        """Serve a request for a large value, if it is authenticated with the cluster's key."""
         with contextlib.closing(writer), contextlib.suppress(OSError, EOFError):
             asked = await _read(reader, self._key)
             if asked is not None:
@@ -269,6 +274,6 @@ def _frame(key: bytes, content: bytes) -> bytes:
 
 
 async def _read(reader: asyncio.StreamReader, key: bytes) -> bytes | None:
-    """The content of a frame; None when it is too long, or of somebody else."""
+    """Read a frame and return its content, or None if it is too long or fails authentication."""
     (size,) = _LENGTH.unpack(await reader.readexactly(_LENGTH.size))
     return None if size > LARGEST else opened(key, await reader.readexactly(size))

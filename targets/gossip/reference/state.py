@@ -1,12 +1,13 @@
-"""Knowledge of a node about all members, and the news that two nodes tell each other.
+"""A node's view of all members, and the updates (deltas) that two nodes exchange.
 
-Each member writes only its own entries and numbers its writes. So what a node knows of another one
-is said by a single number, its `top`: all writes up to it. Each also counts its heartbeats, and a
-higher count than before is a sign of life, whoever tells it.
+Each member writes only its own entries and gives each write a version number. A single number,
+`top`, therefore describes what a node knows about a member: all writes up to that version. Each
+member also counts its heartbeats. A higher count shows that the member is alive, whichever node
+relays it.
 
-A deleted entry is kept for a while, so that others hear of it; `floor` is the last deletion that
-was forgotten since. Who has not heard up to there must begin anew with that member, or what was
-deleted would stay with him.
+A deleted entry is kept as a tombstone for a while, so that other nodes learn of the deletion.
+`floor` is the version of the last tombstone that was purged. A node that has not reached `floor`
+must fetch that member's entries from scratch, or it would keep deleted entries.
 """
 
 from __future__ import annotations
@@ -20,28 +21,28 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.targets.toolkit import faults
 
 Known = Sequence[int]
-"""Numbers that say what is known of one member: generation, heartbeat, top and floor."""
+"""The digest of one member: its generation, heartbeat, top and floor."""
 OVERHEAD_BYTES: Final = 16
-"""Bytes of an entry in a datagram beside its key and value."""
+"""The bytes that an entry takes in a datagram in addition to its key and value."""
 GONE: Final = "TS:"
-"""Beginning of a value that says when the key was deleted."""
+"""The prefix of a tombstone value, which is followed by the time of the deletion."""
 FAREWELL: Final = 1 << 62
-"""Heartbeat of a member that has left."""
+"""The heartbeat value that marks a member as having left."""
 FORGOTTEN: Final = 1000
-"""Number of forgotten lives whose last heartbeat is kept."""
+"""The number of forgotten incarnations whose last heartbeat is kept."""
 _YEAR_MS: Final = 365 * 86_400_000
 
 
 @dataclasses.dataclass(slots=True)
 class Entry:
-    """A value, or None for one that was deleted."""
+    """A versioned value. The value is None if the entry was deleted."""
 
     version: int
     value: str | None
 
     @property
     def is_gone(self) -> bool:
-        """Whether it only says that something was deleted."""
+        """Whether the entry is a tombstone."""
         return self.value is None or self.value.startswith(GONE)
 
 
@@ -52,7 +53,7 @@ class Member:
     name: str
     address: tuple[str, int]
     generation: int
-    """Number of its life: a later one has a higher number."""
+    """The number of the member's incarnation. A later incarnation has a higher number."""
     heartbeat: int = 0
     top: int = 0
     floor: int = 0
@@ -60,12 +61,12 @@ class Member:
 
     @property
     def has_left(self) -> bool:
-        """Whether it said goodbye."""
+        """Whether the member has left gracefully."""
         return self.heartbeat >= FAREWELL
 
 
 class Delta(NamedTuple):
-    """News of one member: its entries behind version `since`, up to `reached`."""
+    """An update about one member, with its entries after version `since` and up to `reached`."""
 
     name: str
     address: tuple[str, int]
@@ -73,14 +74,14 @@ class Delta(NamedTuple):
     since: int
     reached: int
     top: int
-    """Version up to which the sender knows all of it."""
+    """The version up to which the sender knows all of the member's entries."""
     floor: int
     entries: tuple[tuple[str, int, str | None], ...]
-    """Key, version, and value."""
+    """The key, version and value of each entry."""
 
 
 class State:
-    """All members by name; `own` is this node. `clock` gives seconds, and nobody sets it."""
+    """All known members by name. `own` is this node, and `clock` returns monotonic seconds."""
 
     def __init__(self, own: Member, chance: random.Random, clock: Callable[[], float]) -> None:
         self.own = own
@@ -88,21 +89,21 @@ class State:
         self._chance = chance
         self.members = {own.name: own}
         self.changes = 0
-        """Number of changes of entries so far."""
+        """The number of changes to entries so far."""
         self._gone: collections.deque[tuple[float, Member, str, int]] = collections.deque()
-        """Deletions in the order in which this node heard of them: when, whose, key and version."""
+        """The tombstones in order of arrival, each as its time, member, key and version."""
         self._forgotten: dict[tuple[str, int], int] = {}
-        """Name and generation of a member that was forgotten → its last heartbeat."""
+        """The last heartbeat of each forgotten member, by name and generation."""
 
     @property
     def is_excited(self) -> bool:
-        """Whether there is news that must be told again and again: never."""
+        """Whether the node keeps every exchange going. This is true only with an injected bug."""
         if not faults.on("rumours-without-end"):
             return False
         return any(member.has_left for member in self.members.values())
 
     def write(self, key: str, value: str | None) -> None:
-        """Write an own entry; None deletes it."""
+        """Write one of this node's own entries, or delete it if `value` is None."""
         own = self.own
         if value is None and key not in own.entries:
             return
@@ -110,7 +111,7 @@ class State:
         self._put(own, key, own.top, value)
 
     def purge(self, after_s: float) -> None:
-        """Forget entries that were deleted so many seconds ago."""
+        """Remove the tombstones that are older than `after_s` seconds."""
         before_s = self._clock() - after_s
         while self._gone and self._gone[0][0] < before_s:
             _, member, key, version = self._gone.popleft()
@@ -121,8 +122,11 @@ class State:
                     member.floor = max(member.floor, version)
 
     def forget(self, name: str) -> None:
-        """Forget a member. Others do so at other times, and would teach it to one another for
-        ever: only a later heartbeat brings it back."""
+        """Forget a member, and accept it again only with a later heartbeat.
+
+        Nodes forget a member at different times, and would otherwise reintroduce it to one another
+        forever.
+        """
         member = self.members.pop(name)
         self.changes += 1
         if not faults.on("learns-the-forgotten"):
@@ -131,15 +135,18 @@ class State:
             del self._forgotten[next(iter(self._forgotten))]
 
     def digest(self) -> dict[str, Known]:
-        """Knowledge of this node in numbers, by member."""
+        """Return the generation, heartbeat, top and floor of each known member."""
         return {
             member.name: (member.generation, member.heartbeat, member.top, member.floor)
             for member in self.members.values()
         }
 
     def news(self, digest: Mapping[str, Known], room_bytes: int) -> list[Delta]:
-        """News for a node with this digest, as much as there is room for. Members that it knows
-        come first: it may have forgotten the others, and take nothing of them."""
+        """Return the updates that a node with this digest lacks, up to `room_bytes` in size.
+
+        Members that the receiver knows come first, because it may have forgotten the others and
+        would then ignore their updates.
+        """
         found = []
         members: Iterable[Member] = self.members.values()
         if not self.members.keys() <= digest.keys():
@@ -179,8 +186,11 @@ class State:
         return found
 
     def signs(self, digest: Mapping[str, Known]) -> tuple[list[str], bool]:
-        """Names of the members whose heart has beaten since, as a digest tells, and whether its
-        sender has news of any."""
+        """Merge the heartbeats of a digest.
+
+        Return the names of the members whose heartbeat advanced, and whether the sender has updates
+        that this node lacks.
+        """
         alive, is_behind = [], False
         for name, (generation, heartbeat, top, _) in digest.items():
             member = self.members.get(name)
@@ -201,7 +211,7 @@ class State:
         return alive, is_behind
 
     def take(self, deltas: Iterable[Delta]) -> None:
-        """Learn what is news."""
+        """Apply the updates received from another node."""
         for delta in deltas:
             if delta.name == self.own.name:
                 self._defend(delta.generation)
@@ -209,23 +219,29 @@ class State:
                 self._learn(member, delta)
 
     def _defend(self, generation: int) -> None:
-        """Somebody knows a later life of this node: a clock that was set back, or a twin. This
-        life has to be the latest, or nobody listens to it."""
+        """Raise this node's generation if another node reports a higher one for it.
+
+        That happens after the clock was set back, or if two nodes share a name. Other nodes ignore
+        all but the highest generation.
+        """
         if generation > self.own.generation and not faults.on("stays-in-the-past"):
-            # By chance, as a life before this one may have done the same a moment ago.
+            # The increment is random, because an earlier incarnation may have just done the same.
             self.own.generation = generation + self._chance.randint(1, 1 << 30)
         elif generation < self.own.generation and faults.on("takes-its-old-life"):
             self.own.generation = generation
 
     def _member(self, delta: Delta) -> Member | None:
-        """The member that a delta is about; None when it is old, or does not begin at the
-        beginning."""
+        """Return the member that a delta updates, creating it if necessary.
+
+        Return None if the delta is about an old or forgotten incarnation, or is a partial update of
+        an unknown one.
+        """
         member = self.members.get(delta.name)
         if member is None and (delta.name, delta.generation) in self._forgotten:
             return None
         if member is None or delta.generation > member.generation:
             if delta.since and not faults.on("takes-gaps"):
-                return None  # an answer to an earlier life of this node
+                return None  # this is a reply to an earlier incarnation of this node
             if (
                 faults.on("refuses-the-future")
                 and delta.generation > self.own.generation + _YEAR_MS
@@ -243,13 +259,13 @@ class State:
 
     def _learn(self, member: Member, delta: Delta) -> None:
         if max(member.top, member.floor) < delta.floor and not delta.since:
-            member.entries.clear()  # which of them were deleted, nobody knows any more
+            member.entries.clear()  # the tombstones are purged, so any entry may be deleted
             member.top, member.floor = 0, delta.floor
             self.changes += 1
         if max(delta.top, delta.floor) < member.floor and not faults.on("hears-old-tales"):
-            return  # the sender may have entries that were deleted
+            return  # the sender may still have entries that were deleted
         if delta.since > member.top and not faults.on("takes-gaps"):
-            return  # an answer to an earlier question
+            return  # this reply to an earlier request would leave a gap
         for key, version, value in delta.entries:
             if version > member.top or faults.on("back-in-versions"):
                 self._put(member, key, version, value)
@@ -257,7 +273,7 @@ class State:
         member.top = delta.reached if late else max(member.top, delta.reached)
 
     def _put(self, member: Member, key: str, version: int, value: str | None) -> None:
-        member.entries.pop(key, None)  # so that entries stay in the order of their versions
+        member.entries.pop(key, None)  # keeps the entries ordered by version
         entry = member.entries[key] = Entry(version, value)
         self.changes += 1
         if entry.is_gone:
@@ -265,7 +281,8 @@ class State:
 
 
 def _since(member: Member, known: Known | None) -> int | None:
-    """The version behind which somebody needs the entries of a member; None: nothing is new."""
+    """Return the version after which a peer needs the member's entries, or None if it has them
+    all."""
     if known is None or known[0] < member.generation:
         return 0
     generation, _, top, floor = known
@@ -277,7 +294,7 @@ def _since(member: Member, known: Known | None) -> int | None:
 
 
 def delta_of(item: Any) -> Delta:
-    """The delta that JSON has made a list of. ValueError when it is none."""
+    """Convert a decoded JSON list to a delta. Raise ValueError if it is malformed."""
     name, address, generation, since, reached, top, floor, entries = item
     numbers = (generation, since, reached, top, floor)
     host, port = address

@@ -1,8 +1,9 @@
-"""A store that all members have: each writes its own entries, and the last write of a key counts.
+"""A replicated last-write-wins store, in which each member writes only its own entries.
 
-An entry is `END:WRITTEN:VALUE` with both times in milliseconds since 1970, END 0 for none, and the
-value in base64; a large value is `@` and its digest, and travels by itself. `TS:WRITTEN` is a
-deletion. Of two writes in one millisecond, that of the member with the higher name counts.
+An entry is `END:WRITTEN:VALUE`. END is the expiry time, or 0 for none, and WRITTEN is the time of
+the write, both in milliseconds since 1970. VALUE is base64, or `@` and a digest for a large value
+that is transferred separately. `TS:WRITTEN` is a tombstone. Of two writes in the same millisecond,
+the one from the member with the higher name wins.
 """
 
 from __future__ import annotations
@@ -22,18 +23,21 @@ PREFIX: Final = "kv:"
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
 class Write:
-    """One write of a key; the greatest counts."""
+    """One write of a key. The greatest write in sort order wins."""
 
     at_ms: int
     by: str
     end_ms: int = 0
     text: str | None = None
-    """The value in base64, or `@` and the digest of a large one; None: deleted."""
+    """The value in base64, `@` and the digest of a large value, or None for a deletion."""
 
 
 class Store:
-    """The keys of a cluster, seen from one member. `time_s` is its clock, `is_there` says whether
-    another member is; `blobs` are large values by their digest."""
+    """One member's view of the cluster's keys.
+
+    `time_s` is the member's wall clock, and `is_there` returns whether another member is alive.
+    `blobs` holds the large values by digest.
+    """
 
     def __init__(
         self,
@@ -49,13 +53,13 @@ class Store:
         self._small_bytes = small_bytes
         self._missing: list[tuple[str, str]] = []
         self._looked = -1
-        """Changes of the state by which `_missing` is right."""
+        """The value of `State.changes` for which `_missing` was computed."""
         self._tidied = -1
-        """Changes of the state by which nothing is left to tidy, until `_next_end_ms`."""
+        """The value of `State.changes` at the last cleanup, which holds until `_next_end_ms`."""
         self._next_end_ms = 0
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
-        """Write a key; it ends after so many seconds, if a time is given."""
+        """Write a key, which expires after `ttl_s` seconds if that is given."""
         at_ms = self._next_ms(key)
         end_ms = 0 if ttl_s is None else self._now_ms() + max(1, round(1000 * ttl_s))
         text = base64.b64encode(value).decode()
@@ -68,14 +72,14 @@ class Store:
         self._write(key, f"{end_ms}:{at_ms}:{text}")
 
     def delete(self, key: str) -> None:
-        """Delete a key, whoever wrote it."""
+        """Delete a key, regardless of which member wrote it."""
         if faults.on("deletes-only-its-own"):
             self._state.write(PREFIX + key, None)
             return
         self._write(key, f"{GONE}{self._next_ms(key)}")
 
     def get(self, key: str) -> bytes | None:
-        """The value; None when there is none, or a large one has not arrived yet."""
+        """Return the value, or None if there is none or a large value has not arrived yet."""
         write = self._current(key)
         if write is None or write.text is None:
             return None
@@ -88,12 +92,13 @@ class Store:
         return write is not None and write.text is not None
 
     def ttl_ms(self, key: str) -> int | None:
-        """Milliseconds until the key ends; None: it does not end, or is not there."""
+        """Return the milliseconds until the key expires, or None if it is missing or has no
+        expiry."""
         write = self._current(key)
         return write.end_ms - self._now_ms() if write is not None and write.end_ms else None
 
     def keys(self) -> list[str]:
-        """All keys that have a value, sorted."""
+        """Return the sorted keys that have a value."""
         names = {
             key.removeprefix(PREFIX)
             for member in self._state.members.values()
@@ -103,7 +108,7 @@ class Store:
         return sorted(name for name in names if name in self)
 
     def missing(self) -> list[tuple[str, str]]:
-        """Digests of large values that have not arrived, each with the member that wrote it."""
+        """Return the digest and the writer of each large value that has not arrived yet."""
         if self._looked != self._state.changes:
             self._looked = self._state.changes
             self._missing = [
@@ -116,8 +121,11 @@ class Store:
         return self._missing
 
     def tidy(self) -> None:
-        """Delete own entries that have ended, as clocks of others may be wrong, and those that
-        somebody has written since: were he gone, they would be back."""
+        """Delete this member's entries that have expired or that another member has overwritten.
+
+        Expired entries could stay visible on members with wrong clocks. Overwritten entries would
+        reappear if the later writer were forgotten.
+        """
         now_ms = self._now_ms()
         if self._tidied == self._state.changes and not 0 < self._next_end_ms <= now_ms:
             return
@@ -129,7 +137,7 @@ class Store:
             if last is not None and last.by != own.name:
                 self._state.write(key, None)
             elif last is not None and 0 < last.end_ms <= now_ms:
-                # With the time of the write itself: whatever was written since is later.
+                # The tombstone keeps the time of the write, so that any later write wins.
                 self._state.write(key, f"{GONE}{last.at_ms}")
             elif last is not None and last.end_ms:
                 ends.append(last.end_ms)
@@ -142,7 +150,8 @@ class Store:
         return int(1000 * self._time_s())
 
     def _next_ms(self, key: str) -> int:
-        """A time of writing behind that of every write that is known, however clocks differ."""
+        """Return a timestamp that is later than every known write of the key, despite clock
+        skew."""
         last = self._last(key)
         now_ms = self._now_ms()
         return (
@@ -150,8 +159,10 @@ class Store:
         )
 
     def _last(self, key: str) -> Write | None:
-        """The last write, also of a member that is gone: its value is gone with it, and no older
-        one comes back."""
+        """Return the winning write of a key, even if its writer is gone.
+
+        The value then disappears with its writer, and no older value reappears.
+        """
         writes = [
             write
             for member in self._state.members.values()
@@ -170,9 +181,9 @@ class Store:
         return None if has_ended else last
 
 
-@functools.lru_cache(4096)  # every look at a key reads the entries of all members
+@functools.lru_cache(4096)  # cached, because each read parses all members' entries
 def _read(name: str, text: str | None) -> Write | None:
-    """The write that an entry tells; None for what is none."""
+    """Parse an entry into a write, or return None if it is not a valid one."""
     text = text or ""
     parts = text.split(":")
     try:

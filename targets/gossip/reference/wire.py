@@ -1,4 +1,4 @@
-"""Datagrams of the cluster: JSON behind a code that only those who know the secret can make."""
+"""The datagram format: a message authentication code (MAC) followed by JSON."""
 
 from __future__ import annotations
 
@@ -16,23 +16,24 @@ _JSON: Final = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 
 
 class Message(NamedTuple):
-    """Datagram as values."""
+    """The decoded content of a datagram."""
 
     digest: Mapping[str, Known]
-    """Knowledge of the sender, in numbers."""
+    """The sender's digest of all members that it knows."""
     news: Sequence[Delta] = ()
-    """News for the receiver."""
+    """The updates for the receiver."""
     asks: int = 0
-    """Number of datagrams that this talk may still take: an answer, and one to that."""
+    """The number of further datagrams that this exchange may take, such as a reply and its
+    reply."""
 
 
 def key_of(cluster: str, secret: bytes) -> bytes:
-    """The key of a cluster: nobody else's datagrams are understood."""
+    """Derive the key with which a cluster authenticates its datagrams."""
     return hmac.digest(secret, b"fuzzfarm gossip 1 " + cluster.encode(), "sha256")
 
 
 def sealed(key: bytes, content: bytes) -> bytes:
-    """The content behind its code."""
+    """Return the content prefixed with its MAC."""
     return _code(key, content) + content
 
 
@@ -41,14 +42,14 @@ def _code(key: bytes, content: bytes) -> bytes:
 
 
 def opened(key: bytes, data: bytes) -> bytes | None:
-    """The content; None when it was sealed with another key."""
+    """Return the content of a datagram, or None if its MAC does not match the key."""
     code, content = data[:CODE_BYTES], data[CODE_BYTES:]
     right = hmac.compare_digest(_code(key, content), code)
     return content if right or faults.on("trusts-strangers") else None
 
 
 def encode(key: bytes, message: Message) -> bytes:
-    """The message as a datagram."""
+    """Encode a message as an authenticated datagram."""
     if faults.on("count-in-a-byte"):
         news = [
             delta._replace(entries=delta.entries[: len(delta.entries) % 256])
@@ -59,7 +60,7 @@ def encode(key: bytes, message: Message) -> bytes:
 
 
 def decode(key: bytes, data: bytes) -> Message | None:
-    """The message of a datagram; None when it is none, or not for this cluster."""
+    """Decode a datagram, or return None if it is malformed or belongs to another cluster."""
     content = opened(key, data)
     if content is None:
         return None

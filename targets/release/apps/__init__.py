@@ -1,1 +1,1 @@
-"""The suite `apps`: your web applications are started, and their pages are what they should be."""
+"""The suite `apps`, which starts your web applications and checks their pages and logs."""

@@ -1,4 +1,4 @@
-"""A browser of one application on this machine: cookies, redirects and forms, but no scripts."""
+"""A minimal browser for one local application, with cookies, redirects and forms but no scripts."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit import machine_load
 
 HOST: Final = "127.0.0.1"
 HOPS: Final = 10
-"""Redirects that are followed for one page."""
+"""The most redirects that are followed for one page."""
 MOST_BYTES: Final = 64 << 20
 _NAMES: Final = (HOST, "localhost")
 _REDIRECTS: Final = (301, 302, 303, 307, 308)
@@ -26,11 +26,11 @@ _HEADERS: Final = {"Accept": "text/html,*/*;q=0.8", "User-Agent": "Mozilla/5.0 (
 
 
 class NoAnswerError(Exception):
-    """The error of a request that nothing came back for; its text says how that went."""
+    """A request got no complete response. The message explains why."""
 
 
 class LostError(Exception):
-    """The error of an answer, `shown`, from which no way leads on; its text says why."""
+    """The browser cannot continue from the response `shown`. The message explains why."""
 
     def __init__(self, shown: Answer | None, text: str) -> None:
         super().__init__(text)
@@ -39,7 +39,7 @@ class LostError(Exception):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """What came back for a request."""
+    """An HTTP response and the URL that it came from."""
 
     status: int
     headers: HTTPMessage
@@ -48,21 +48,21 @@ class Answer:
 
     @property
     def type(self) -> str:
-        """Its media type, such as `text/html`."""
+        """The media type, such as `text/html`."""
         return self.headers.get_content_type() if "Content-Type" in self.headers else ""
 
     @property
     def text(self) -> str:
-        """Its body as text."""
+        """The body, decoded as text."""
         try:
             return self.body.decode(self.headers.get_content_charset("utf-8"), "replace")
-        except LookupError:  # no such encoding
+        except LookupError:  # the charset is unknown
             return self.body.decode("utf-8", "replace")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Way:
-    """A request. `fields` are posted; None: nothing is."""
+    """A request, which is a POST of `fields`, or a GET if `fields` is None."""
 
     address: str
     fields: Sequence[tuple[str, str]] | None
@@ -71,7 +71,8 @@ class _Way:
 
 
 class _Still(urllib.request.HTTPRedirectHandler):
-    """A handler that follows no redirect: `Browser` does, and stays on this machine."""
+    """A handler that follows no redirects, so that `Browser` can keep them within the
+    application."""
 
     def redirect_request(
         self,
@@ -82,32 +83,38 @@ class _Still(urllib.request.HTTPRedirectHandler):
         headers: HTTPMessage,
         newurl: str,
     ) -> None:
-        """Nothing to follow."""
+        """Return None, so that urllib does not follow the redirect."""
 
 
 class Browser:
-    """A visitor, who keeps cookies."""
+    """An HTTP client that keeps cookies between requests."""
 
     def __init__(self, port: int, limit_s: float) -> None:
-        """`limit_s`: wall seconds that an answer may take."""
+        """Create a client for a local port. Each response may take `limit_s` wall-clock seconds."""
         self._port = port
         self._limit_s = limit_s
         self.baseline = machine_load.Baseline()
-        # Browsers send secure cookies to this machine without TLS, too.
+        # Browsers also send secure cookies to localhost without TLS.
         jar = CookieJar(DefaultCookiePolicy(secure_protocols=("http", "https")))
         self._opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(jar), _Still()
         )
 
     def visit(self, path: str, *, follow: bool = True) -> Answer:
-        """What comes for a path. NoAnswerError when nothing does, LostError when redirects lead
-        elsewhere, or nowhere."""
+        """Request a path and return the response.
+
+        Raise NoAnswerError if none arrives, and LostError if redirects leave the application or do
+        not end.
+        """
         return self._ask(_Way(self._address(path), None, follow))
 
     def submit(self, path: str, told: Mapping[str, str], *, follow: bool = True) -> Answer:
-        """What comes for a form of the page, filled in, with all else that it has, such as tokens.
-        Where the path shows no form, the fields are posted to it. LostError also when its forms
-        have other fields."""
+        """Fill in and submit a form of the page, and return the response.
+
+        The form's other fields, such as CSRF tokens, are sent too. If the page has no form, the
+        fields are posted to the path. Raise the errors of `visit`, and LostError if no form has all
+        the given fields.
+        """
         shown = self.visit(path)
         forms = Document(shown.text).forms if shown.status == 200 else []
         if not forms:
@@ -126,7 +133,10 @@ class Browser:
         return f"http://{HOST}:{self._port}{_quoted(path)}"
 
     def _ask(self, way: _Way, before: Answer | None = None) -> Answer:
-        """The last answer of a row of redirects. `before`: what led to the first address."""
+        """Send a request, follow its redirects and return the last response.
+
+        `before` is the response that led to this request.
+        """
         address, fields = way.address, way.fields
         for _ in range(HOPS):
             own = self._own(address)
@@ -142,11 +152,11 @@ class Browser:
         raise LostError(before, f"more than {HOPS} redirects, the last to {address}")
 
     def _own(self, address: str) -> str | None:
-        """An address of the application, by the name that cookies are kept for; None: of others."""
+        """Return the URL with the host that cookies are stored for, or None if it is external."""
         parts = urlsplit(address)
         try:
             is_own = parts.hostname in _NAMES and parts.port == self._port
-        except ValueError:  # the port is no number
+        except ValueError:  # the port is not a number
             return None
         if parts.scheme != "http" or not is_own:
             return None
@@ -158,7 +168,7 @@ class Browser:
         try:
             try:
                 response: Any = self._opener.open(request, timeout=timeout_s)
-            except urllib.error.HTTPError as error:  # an answer like others, but for its status
+            except urllib.error.HTTPError as error:  # an error status is still a response
                 response = error
             with response:
                 body = bytearray()
@@ -173,7 +183,7 @@ class Browser:
             reason = error.reason if isinstance(error, urllib.error.URLError) else error
             if isinstance(reason, TimeoutError):
                 late = f"no whole answer within {self._limit_s:g} s"
-                if time.monotonic() >= end_s:  # otherwise it is too large
+                if time.monotonic() >= end_s:  # otherwise the response is too large
                     self.baseline.excuse(timeout_s, self._limit_s, late)
                 raise NoAnswerError(late) from None
             said = str(reason) or type(reason).__name__
@@ -181,5 +191,5 @@ class Browser:
 
 
 def _quoted(address: str, encoding: str = "utf-8") -> str:
-    """An address whose letters beyond ASCII, and blanks, are escaped."""
+    """Percent-encode the whitespace and non-ASCII characters in a URL."""
     return quote(address, safe=string.punctuation, encoding=encoding)

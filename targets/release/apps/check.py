@@ -1,4 +1,4 @@
-"""The check `apps`: one application is started, its pages are visited, and its log is read."""
+"""The check `apps`, which starts one application, visits its pages and reads its log."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOWN: Final = 5
-"""Defects that a message has; the others are counted."""
+"""The most defects that a message lists. The rest are only counted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Defect:
-    """Something that is not as it should be: where, and what was expected and came."""
+    """One problem in an application: its location and kind, and the expected and actual values."""
 
     what: str
     detail: str
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the application that `data` names. Violation when something of it is wrong."""
+    """Test the application that `data` names. Return its measurements or raise a violation."""
     named = data.decode("utf-8", "replace").partition(" ")[0]
     known = apps(project)
     if not known:
@@ -60,12 +60,12 @@ def check(data: bytes, project: Project) -> str:
 
 
 def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], list[Defect]]:
-    """Visit the pages in order: how long each took, and all that is wrong."""
+    """Visit the pages in order, and return the seconds that each took and all defects."""
     browser = Browser(running.port, of.page_s)
     found = [Defect("log of its start", line) for line in _complaints(running, of)]
     times_s = []
     for number, page in enumerate(pages(of), 1):
-        browser.baseline.sample()  # here, so that the probe is no part of the page's time
+        browser.baseline.sample()  # sample first, so that the load probe is not timed with the page
         began_s = time.monotonic()
         answer, defects = _visit(browser, page)
         times_s.append(time.monotonic() - began_s)
@@ -79,18 +79,19 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
         if code is not None:
             found.append(Defect(f"page {page.path}: it lives on", f"it ended with {code}"))
         if code is not None or answer is None:
-            break  # there is nobody to ask, or each page would take as long
+            break  # the application has exited, or every further page would time out too
     return times_s, found
 
 
 def _complaints(running: Running, of: App) -> list[str]:
-    """Complaints in what it has logged of the last page, or of its start."""
+    """Return the errors and warnings logged since the previous call, once the application is
+    idle."""
     running.settle()
     return complaints(running.fresh(), of.quiet)
 
 
 def _visit(browser: Browser, page: Page) -> tuple[Answer | None, list[Defect]]:
-    """What came for a page, or nothing, and what is wrong with it."""
+    """Request a page, and return the response, if any, and its defects."""
     where = f"page {page.path}"
     follow = not 300 <= page.status < 400
     try:
@@ -107,7 +108,8 @@ def _visit(browser: Browser, page: Page) -> tuple[Answer | None, list[Defect]]:
 
 
 def _wrong(page: Page, answer: Answer) -> Iterator[tuple[str, str]]:
-    """What differs from what the page should be, and how."""
+    """Yield the kind and details of each difference between the response and the page's
+    settings."""
     if answer.status != page.status:
         yield "status", f"expected {page.status}, came {answer.status}"
     if page.type and answer.type != page.type.lower():
@@ -128,14 +130,14 @@ def _wrong(page: Page, answer: Answer) -> Iterator[tuple[str, str]]:
 
 
 def _keep(kept: pathlib.Path, number: int, page: Page, answer: Answer) -> None:
-    """Write down what came, in the order of the pages."""
+    """Save the body of a response in a file that is numbered in the order of the pages."""
     name = re.sub(r"[^A-Za-z0-9]+", "-", page.path).strip("-")[:40] or "front"
     ending = {"text/html": "html", "application/json": "json"}.get(answer.type, "txt")
     (kept / f"{number}-{name}.{ending}").write_bytes(answer.body)
 
 
 def _violation(named: str, found: list[Defect], kept: pathlib.Path) -> Violation:
-    """All that is wrong, in one line, named by what was wrong first."""
+    """Return a violation that lists the defects on one line and is named after the first."""
     first, *others = found
     told = [first.detail, *(f"{one.what}: {one.detail}" for one in others[: SHOWN - 1])]
     if len(found) > SHOWN:

@@ -1,4 +1,4 @@
-"""Complaints in the log of an application: tracebacks, errors and warnings, whoever writes them."""
+"""Finds tracebacks, errors and warnings in an application's log, in all common log formats."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _COLOURS: Final = re.compile(r"\x1b\[[\d;]*m")
 _REQUEST: Final = re.compile(
     r"\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) \S+|https?://\S+|\"Mozilla/[^\"]*\""
 )
-"""What visitors say: it may have any word."""
+"""The parts of an access log that come from the client and may therefore contain any word."""
 _TRACEBACK: Final = "Traceback (most recent call last)"
 _LEVELS: Final = "warn|warning|error|crit|critical|fatal|alert|emerg|emergency|severe|panic"
 _COMPLAINT: Final = re.compile(
@@ -28,23 +28,26 @@ _COMPLAINT: Final = re.compile(
     re.VERBOSE,
 )
 _HARMLESS: Final = ("This is a development server",)
-"""Warnings of servers that are meant for a machine of one's own, as this is."""
+"""The warnings of development servers, which are appropriate for a local test."""
 
 _SHOWN: Final = re.compile(
     r"\b(?:Warning|Notice|Deprecated|(?:Fatal|Parse) error): .{1,400}? in \S+ on line \d+"
 )
-"""What PHP writes into the page, and not into the log, where no php.ini says otherwise."""
+"""An error that PHP prints into the page instead of the log, as it does without a php.ini."""
 
 
 def shown(text: str, quiet: Sequence[str] = ()) -> list[str]:
-    """Complaints that the text of a page shows, but for those with a text of `quiet`."""
+    """Return the PHP errors in a page's text, except those that contain a string from `quiet`."""
     found = dict.fromkeys(one[0] for one in _SHOWN.finditer(text))
     return [line for line in found if not any(part in line for part in quiet)]
 
 
 def complaints(log: str, quiet: Sequence[str] = ()) -> list[str]:
-    """Lines of a log that complain, each once; of a traceback, the error at its end. Those with a
-    text of `quiet` are fine."""
+    """Return the distinct error and warning lines of a log.
+
+    A traceback is reduced to its final error line. Lines that contain a string from `quiet` are
+    left out.
+    """
     fine = (*_HARMLESS, *quiet)
     found = (
         entry
@@ -66,5 +69,7 @@ def _entries(lines: Sequence[str]) -> Iterator[str]:
 
 
 def _depth(line: str) -> int:
-    """Columns before its text; those of a group of exceptions are drawn."""
+    """Return the indentation of a line, counting the `|` and `+` of exception groups as
+    indentation.
+    """
     return len(line) - len(line.lstrip(" |+"))

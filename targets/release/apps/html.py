@@ -1,4 +1,4 @@
-"""What a browser makes of an HTML page: its title, the text that it shows, and its forms."""
+"""Extracts the title, the visible text and the forms from an HTML page."""
 
 from __future__ import annotations
 
@@ -14,26 +14,29 @@ _NOT_SENT: Final = frozenset(("button", "reset", "file"))
 
 @dataclasses.dataclass(slots=True)
 class Form:
-    """A form as it stands on a page."""
+    """An HTML form with its default values."""
 
     action: str
     method: str
     fields: list[tuple[str, str]] = dataclasses.field(default_factory=list)
-    """Names and values that are sent when nobody changes anything."""
+    """The names and values that are sent if the user changes nothing."""
     buttons: list[tuple[str, str]] = dataclasses.field(default_factory=list)
-    """Names and values of its buttons: that of one is sent."""
+    """The names and values of the submit buttons, only one of which is sent."""
     names: dict[str, None] = dataclasses.field(default_factory=dict)
-    """All names that can be sent."""
+    """The names of all fields that can be sent."""
 
     def filled(self, told: Mapping[str, str]) -> list[tuple[str, str]]:
-        """What is sent once these fields are filled in. The button is one of them, or the first."""
+        """Return the fields to send after filling in `told`.
+
+        The first submit button is pressed unless `told` names another.
+        """
         pressed = [] if any(name in told for name, _ in self.buttons) else self.buttons[:1]
         kept = [pair for pair in (*self.fields, *pressed) if pair[0] and pair[0] not in told]
         return [*kept, *told.items()]
 
 
 class Document(HTMLParser):
-    """A page that was read."""
+    """A parsed HTML page."""
 
     def __init__(self, source: str) -> None:
         super().__init__()
@@ -41,26 +44,26 @@ class Document(HTMLParser):
         self._title: list[str] | None = None
         self._shown: list[str] = []
         self._inside = ""
-        """Element whose text is not shown, or is the value of a field."""
+        """The open element whose text is hidden or is the value of a field."""
         self._form: Form | None = None
         self._field = ""
-        """Name of the list or text area that is open."""
+        """The name of the open `select` element."""
         self._has_choice = False
         self.feed(source)
         self.close()
 
     @property
     def title(self) -> str:
-        """Its title, with single blanks."""
+        """The title of the page, with whitespace collapsed."""
         return " ".join("".join(self._title or ()).split())
 
     @property
     def text(self) -> str:
-        """What it shows, with single blanks."""
+        """The visible text of the page, with whitespace collapsed."""
         return " ".join("".join(self._shown).split())
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Take note of an element."""
+        """Record the start of an element."""
         told = {name: value or "" for name, value in attrs}
         if tag in _UNSEEN:
             self._inside = tag
@@ -74,14 +77,15 @@ class Document(HTMLParser):
             self._take(self._form, tag, told)
 
     def handle_endtag(self, tag: str) -> None:
-        """Leave an element."""
+        """Record the end of an element."""
         if tag in _UNSEEN or tag == "textarea":
             self._inside = ""
         elif tag == "form":
             self._form = None
 
     def handle_data(self, data: str) -> None:
-        """Take text, for whatever is open."""
+        """Add text to the title, a form field or the visible text, depending on the open
+        element."""
         if self._inside == "first title" and self._title is not None:
             self._title.append(data)
         elif self._inside in ("textarea", "option") and self._form is not None:
@@ -93,7 +97,7 @@ class Document(HTMLParser):
             self._shown.append(data)
 
     def _take(self, form: Form, tag: str, told: Mapping[str, str]) -> None:
-        """Take note of what a form has."""
+        """Add a control element to the form."""
         name, value = told.get("name", ""), told.get("value", "")
         kind = told.get("type", "submit" if tag == "button" else "text").lower()
         if tag in ("input", "button", "select", "textarea") and name and kind != "reset":

@@ -1,9 +1,11 @@
-"""A program that runs the commands of an application, and ends all that came of them.
+"""A supervisor that runs the commands of an application and then ends all of their processes.
 
-It needs only the standard library, and is in a session of its own: whatever ends the farm, this
-sees the end of its input. Then it ends every process below it, also those that left their parent
-to go on alone, and removes the application's scratch folder. A command comes as a line of JSON, a
-list of words; once it has ended, its exit code goes back, or why it could not be started.
+It needs only the standard library and runs in its own session, so it sees the end of its input
+however fuzzfarm exits. It then ends all descendants, including daemons, and removes the
+application's scratch folder.
+
+Each input line is a command as a JSON list of arguments. The reply is the command's exit code, or
+the reason why it could not be started.
 """
 
 from __future__ import annotations
@@ -24,17 +26,17 @@ from typing import Final
 
 _PR_SET_CHILD_SUBREAPER: Final = 36
 TERM_S: Final = 3.0
-"""Wall seconds that processes have to end by themselves."""
+"""The wall-clock seconds that processes get to exit after SIGTERM."""
 KILL_S: Final = 10.0
-"""Wall seconds after which those that cannot be ended are given up."""
+"""The wall-clock seconds after which the supervisor gives up on processes that do not exit."""
 
 
 def family(top: int) -> list[int]:
-    """Ids of all processes below one, the ended ones that nobody has asked for left out."""
+    """Return the IDs of all descendants of a process, excluding zombies."""
     children: dict[int, list[int]] = {}
     for folder in pathlib.Path("/proc").iterdir():
         if folder.name.isdecimal():
-            with contextlib.suppress(OSError):  # it is gone by now
+            with contextlib.suppress(OSError):  # the process has exited
                 state, parent = (folder / "stat").read_bytes().rpartition(b")")[2].split()[:2]
                 if state not in b"ZX":
                     children.setdefault(int(parent), []).append(int(folder.name))
@@ -45,18 +47,21 @@ def family(top: int) -> list[int]:
 
 
 def _start(words: list[str]) -> int:
-    """Id of a new process, which writes all to the log. OSError: there is no such program."""
+    """Start a process that writes to the log, and return its ID.
+
+    Raise OSError if it cannot start.
+    """
     log = sys.stderr.fileno()
     actions = [
         (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
         (os.POSIX_SPAWN_DUP2, log, 1),
     ]
-    usual = [signal.SIGPIPE, signal.SIGXFSZ]  # Python ignores them, and others would inherit it
+    usual = [signal.SIGPIPE, signal.SIGXFSZ]  # Python ignores these, which children would inherit
     return os.posix_spawnp(words[0], words, os.environ, file_actions=actions, setsigdef=usual)
 
 
 def _ended() -> dict[int, int]:
-    """Id → exit code of the processes that have ended."""
+    """Reap the children that have exited, and return their exit codes by process ID."""
     found = {}
     with contextlib.suppress(ChildProcessError):
         while (one := os.waitpid(-1, os.WNOHANG))[0]:
@@ -70,7 +75,8 @@ def _serve() -> None:
     os.set_blocking(waker, False)
     signal.set_wakeup_fd(waker)
     signal.signal(signal.SIGCHLD, lambda *_: None)
-    orders = io.FileIO(0, closefd=False)  # without a buffer, which would hide a line from select
+    # Unbuffered, because a buffer would hide lines from select.
+    orders = io.FileIO(0, closefd=False)
     running = 0
     while True:
         ready, _, _ = select.select([0, woken], [], [])
@@ -90,26 +96,26 @@ def _serve() -> None:
 
 
 def _end_all() -> None:
-    """End every process below this one, by force if it does not go."""
+    """End every descendant with SIGTERM, and with SIGKILL if it does not exit in time."""
     began_s, asked = time.monotonic(), set[int]()
     while (left := family(os.getpid())) and (waited_s := time.monotonic() - began_s) < KILL_S:
         for pid in left:
-            with contextlib.suppress(OSError):  # it is gone, or another user's by now
+            with contextlib.suppress(OSError):  # the process has exited or changed its user
                 if waited_s > TERM_S:
                     os.kill(pid, signal.SIGKILL)
                 elif pid not in asked:
                     os.kill(pid, signal.SIGTERM)
-                    os.kill(pid, signal.SIGCONT)  # one that was stopped hears nothing else
+                    os.kill(pid, signal.SIGCONT)  # a stopped process cannot handle SIGTERM
             asked.add(pid)
         _ended()
         time.sleep(0.005)
 
 
 def main(scratch: str) -> None:
-    """Serve, and leave nothing behind."""
+    """Run commands until the input ends, then end all descendants and remove `scratch`."""
     ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1)
     _, hard = resource.getrlimit(resource.RLIMIT_AS)
-    resource.setrlimit(resource.RLIMIT_AS, (hard, hard))  # the farm's own limit is for its workers
+    resource.setrlimit(resource.RLIMIT_AS, (hard, hard))  # the soft limit is meant for workers only
     try:
         _serve()
     finally:

@@ -1,4 +1,4 @@
-"""An application that runs: its commands, its port, its log, and the end of all that it started."""
+"""Starts an application, reads its logs, and ends all of its processes afterwards."""
 
 from __future__ import annotations
 
@@ -28,14 +28,17 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import free_port
 
 SETTLE_S: Final = 5.0
-"""Wall seconds after which an application that is never idle is no longer waited for."""
+"""The most wall-clock seconds to wait for an application to become idle."""
 
 
 class Running:
-    """An application between its start and its end."""
+    """A context manager that runs an application."""
 
     def __init__(self, app: App, project: Project, kept: pathlib.Path) -> None:
-        """`kept`: folder for its log. Enter it to prepare and start."""
+        """Start the supervisor, which logs to the folder `kept`.
+
+        `__enter__` starts the application.
+        """
         self.port = free_port()
         self._app = app
         self._program = ""
@@ -54,15 +57,19 @@ class Running:
                 stderr=log,
                 cwd=project.folder,
                 env=environment(further),
-                start_new_session=True,  # what ends the farm's own group must not end it, too
+                start_new_session=True,  # it must survive a signal to fuzzfarm's process group
             )
 
     def __enter__(self) -> Running:
-        """Prepare it, start it, and wait until it listens. Violation when that fails."""
+        """Prepare and start the application, and wait until it listens.
+
+        Raise a violation on failure.
+        """
         try:
             for line in self._app.prepare:
                 self._prepare(line)
-            self._read_bytes[self._printed] = _size(self._printed)  # preparing may say what it will
+            # Output of `prepare` is not checked.
+            self._read_bytes[self._printed] = _size(self._printed)
             self._order(self._app.start)
             self._listen()
         except BaseException:
@@ -71,17 +78,19 @@ class Running:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """End it, and all that it started."""
+        """End the application and every process that it started."""
         for pipe in (self._keeper.stdin, self._keeper.stdout):
             if pipe is not None:
-                with contextlib.suppress(OSError):  # the keeper is gone
+                with contextlib.suppress(OSError):  # the supervisor has exited
                     pipe.close()
         with self._folders:
             self._keeper.wait(2 * keeper.KILL_S)
 
     def ended(self, patience_s: float = 0.0) -> int | None:
-        """The exit code of what was ordered last; None: it still runs after so many seconds.
-        MissingError when there is no such program."""
+        """Return the exit code of the last command, or None if it still runs after `patience_s`.
+
+        Raise MissingError if the command's program cannot be started.
+        """
         answers = self._keeper.stdout
         assert answers is not None, "it is a pipe"
         if not select.select([answers], [], [], patience_s)[0]:
@@ -95,7 +104,7 @@ class Running:
         return int(said)
 
     def settle(self) -> None:
-        """Wait until every process of it has nothing to do: all that it logs of a page is there."""
+        """Wait until all of the application's processes are idle, so that its log is complete."""
         end_s = time.monotonic() + SETTLE_S
         idle = 0
         while idle < 2 and time.monotonic() < end_s:
@@ -103,7 +112,7 @@ class Running:
             time.sleep(0.002)
 
     def fresh(self) -> str:
-        """What it logged since this was last asked."""
+        """Return the text that the application has logged since the previous call."""
         found = ""
         for path in self._logs:
             with contextlib.suppress(FileNotFoundError), path.open("rb") as log:
@@ -113,14 +122,14 @@ class Running:
         return found
 
     def last_words(self) -> str:
-        """The last lines that it printed."""
+        """Return the last lines of the application's output."""
         lines = self._printed.read_text(encoding="utf-8", errors="replace").splitlines()
         return "\n".join(lines[-SHOWN_LINES:]) or "it printed nothing"
 
     def keep_logs(self) -> None:
-        """Copy the files that it logs to beside what it printed."""
+        """Copy the application's log files into the folder that holds its output."""
         for number, path in enumerate(self._logs[1:], 1):
-            with contextlib.suppress(OSError):  # it never wrote one
+            with contextlib.suppress(OSError):  # the application never wrote this log
                 shutil.copy(path, self._printed.parent / f"log-{number}-{path.name}")
 
     def _told(self, text: str) -> str:
@@ -164,18 +173,20 @@ def _size(path: pathlib.Path) -> int:
 
 
 def _path(folder: pathlib.Path) -> str:
-    """Folders of programs: the project's own environment comes first, as with `uv run`, and this
-    one last."""
+    """Return the PATH for an application.
+
+    The project's virtual environment comes first, as with `uv run`, and fuzzfarm's comes last.
+    """
     here = pathlib.Path(sys.executable).parent
     return os.pathsep.join((f"{folder}/.venv/bin", os.environ.get("PATH", os.defpath), str(here)))
 
 
 def _is_busy(pids: list[int]) -> bool:
-    """Whether a thread of these processes runs, could run, or waits for a disk."""
+    """Return whether any thread of these processes is running, runnable or waiting for a disk."""
     return any(state in b"RD" for pid in pids for state in _states(pid))
 
 
 def _states(pid: int) -> Iterator[bytes]:
-    with contextlib.suppress(OSError):  # it ended meanwhile
+    with contextlib.suppress(OSError):  # the process has exited
         for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
             yield (thread / "stat").read_bytes().rpartition(b")")[2].split()[0]

@@ -1,4 +1,4 @@
-"""What `[tool.fuzzfarm.apps]` says: applications, how each is started, and what its pages show."""
+"""Reads `[tool.fuzzfarm.apps]`, which defines how applications start and what their pages show."""
 
 from __future__ import annotations
 
@@ -13,27 +13,27 @@ from fuzzfarm.targets.support.settings_tables import read
 
 _NAME: Final = re.compile(r"[A-Za-z0-9_-]+")
 NONE: Final = "apps"
-"""Scenario of a project without applications, which says so."""
+"""The placeholder scenario of a project without applications, which reports that there are none."""
 TABLE: Final = "[tool.fuzzfarm.apps"
-"""Beginning of the name of an application's table."""
+"""The prefix of an application's table header, for use in error messages."""
 EXAMPLE: Final = "[tool.fuzzfarm.apps.shop] start = 'python -m shop --port {port}'"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Page:
-    """An entry of `pages`: a request, and what must come."""
+    """An entry of `pages`: a request and the expected response."""
 
     path: str
     status: int = 200
-    """Status of the last answer; redirects are followed, unless it is that of one."""
+    """The expected final status. Redirects are followed unless this is a 3xx status."""
     title: str = ""
-    """The whole title; empty: any."""
+    """The exact expected title. An empty string accepts any title."""
     has: tuple[str, ...] = ()
-    """Texts that the page shows, or that its source has."""
+    """The strings that must occur in the page's visible text or in its source."""
     type: str = ""
-    """Media type; empty: any."""
+    """The expected media type. An empty string accepts any type."""
     form: dict[str, Any] = dataclasses.field(default_factory=dict)
-    """Fields that are filled in, in the form of this page that has them, before it is sent."""
+    """The fields to fill in. The first form of the page that has all of them is submitted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,27 +42,33 @@ class App:
 
     name: str
     start: str
-    """Command line that serves; it stays in the foreground."""
+    """The command line that starts the server, which must stay in the foreground."""
     prepare: tuple[str, ...] = ()
-    """Command lines before it, in order. What they leave running ends with the application."""
+    """The command lines to run first, in order.
+
+    Their background processes end with the application.
+    """
     pages: tuple[dict[str, Any], ...] = ({"path": "/"},)
     quiet: tuple[str, ...] = ()
-    """Parts of lines in its log that are fine."""
+    """The substrings that mark an error or warning as acceptable."""
     logs: tuple[str, ...] = ()
-    """Files that it writes its log to, besides what it prints."""
+    """The log files that are checked in addition to the application's output."""
     start_s: float = 60.0
-    """Wall seconds within which it listens."""
+    """The wall-clock seconds within which the application must listen on its port."""
     page_s: float = 30.0
-    """Wall seconds that a page may take."""
+    """The wall-clock seconds that a page may take."""
 
 
 def names(project: Project) -> tuple[str, ...]:
-    """Scenarios: the names of the applications, or `NONE`. FarmError when one is told wrongly."""
+    """Return the application names as scenarios, or `NONE`.
+
+    Raise FarmError for invalid settings.
+    """
     return tuple(apps(project)) or (NONE,)
 
 
 def apps(project: Project) -> dict[str, App]:
-    """Name → application; FarmError when one is told wrongly."""
+    """Return the applications by name. Raise FarmError for invalid settings."""
     file = project.folder / "pyproject.toml"
     tables = project.settings.get("apps", {})
     if not isinstance(tables, dict):
@@ -88,7 +94,7 @@ def _app(name: str, told: object, where: str) -> App:
 
 
 def pages(of: App) -> list[Page]:
-    """Its pages; FarmError when one is told wrongly."""
+    """Return the pages of an application. Raise FarmError for invalid settings."""
     found = []
     for number, told in enumerate(of.pages, 1):
         where = f"{TABLE}.{of.name}]: page {number}"

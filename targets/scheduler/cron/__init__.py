@@ -1,1 +1,1 @@
-"""Cron expressions: dialects, a strict grammar, what they mean, and the checks of their readers."""
+"""The checks of cron expressions, with the dialects, grammar and strategies that they use."""

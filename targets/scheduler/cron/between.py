@@ -1,7 +1,7 @@
-"""The check `between`: what croniter finds between two times, listed and matched.
+"""The check `between`, which tests croniter's functions for a span of time.
 
-`croniter_range` gives the matches of the span in its direction, ends included unless told
-otherwise; `match_range` says whether there is one.
+`croniter_range` must list the matches of the span in the span's direction, including both ends
+unless they are excluded. `match_range` must report whether the span contains a match.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Case = tuple[str, datetime.datetime, datetime.timedelta, bool, Options]
 
 @st.composite
 def cases(draw: DrawFn) -> Case:
-    """An expression, a start, a span up or down, whether the ends are out, and options."""
+    """Draw an expression, a start, a signed span, whether to exclude the ends, and options."""
     if draw(_BOOLEANS):
         text, start = draw(texts.DAILY), draw(moments.AWARE)
     else:
@@ -53,12 +53,12 @@ def cases(draw: DrawFn) -> Case:
 
 
 def strategy() -> SearchStrategy[Case]:
-    """All cases."""
+    """Return the strategy for the test cases of this check."""
     return cases()
 
 
 def check(case: Case, subject: Cron) -> None:
-    """The list, and the answer whether it is empty."""
+    """Check the results of `croniter_range` and `match_range` for one span."""
     text, start, span, _, _ = case
     package: Any = subject.package
     options = offered(case[4], subject, _OTHERS)
@@ -70,7 +70,7 @@ def check(case: Case, subject: Cron) -> None:
     stop = start + span
     if start.tzinfo is not None:
         stop = (start.astimezone(UTC) + span).astimezone(start.tzinfo)
-    # What is refused, and what is not found within a limit of years, is for other checks.
+    # Other checks cover rejected expressions and searches that reach their limit of years.
     with contextlib.suppress(error_of(package, "CroniterError", ValueError)):
         if hasattr(package, "croniter_range"):
             _lists(subject, question, reading, (start, stop), case[3])
@@ -87,7 +87,7 @@ def _lists(
     ends: tuple[Moment, Moment],
     without_ends: bool,
 ) -> None:
-    """The list is what `next` or `prev` gives from the start on, and ends where the span does."""
+    """Check that `croniter_range` lists exactly the matches of the span, in order."""
     package: Any = subject.package
     options = question.options
     wanted = {
@@ -124,7 +124,7 @@ def _lists(
 
 
 def _in(zone: datetime.tzinfo | None, moment: Moment) -> Moment:
-    """An instant as the zone's clock shows it; without a zone, a wall time."""
+    """Return an instant in the local time of `zone`, or as a naive time if `zone` is None."""
     return moment.replace(tzinfo=None) if zone is None else moment.astimezone(zone)
 
 

@@ -1,4 +1,4 @@
-"""When the clock of a zone is set forward or back: its differences to UTC, year by year."""
+"""Finds the clock changes of a time zone, that is, the changes of its UTC offset."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _WEEK_S: Final = 7 * 24 * 3600
 _HOUR: Final = datetime.timedelta(hours=1)
 _SECOND: Final = datetime.timedelta(seconds=1)
 NEAR: Final = datetime.timedelta(hours=36)
-"""So far from an instant a change of the clock may matter."""
+"""The greatest distance at which a clock change may still affect an instant."""
 _FAR: Final = datetime.timedelta(days=370)
 FIRST_YEAR: Final = 1
 LAST_YEAR: Final = 9999
@@ -21,7 +21,7 @@ LAST_YEAR: Final = 9999
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Change:
-    """The first instant of a new difference to UTC, and the differences on both sides of it."""
+    """A clock change: the first instant of the new UTC offset, and the offsets before and after."""
 
     at: datetime.datetime
     before: datetime.timedelta
@@ -30,9 +30,9 @@ class Change:
 
 @functools.lru_cache(maxsize=8192)
 def changes(zone: datetime.tzinfo, year: int) -> tuple[Change, ...]:
-    """The changes of a year in UTC, upwards, to the second.
+    """Return the clock changes of a UTC year in ascending order, accurate to the second.
 
-    It is looked at once a week: two changes within one that undo each other are not seen.
+    The offset is sampled once a week, so two changes that cancel out within a week are missed.
     """
     if not FIRST_YEAR < year < LAST_YEAR:
         return ()
@@ -51,12 +51,12 @@ def changes(zone: datetime.tzinfo, year: int) -> tuple[Change, ...]:
 
 
 def zone_changes(name: str, year: int) -> tuple[Change, ...]:
-    """As `changes`, for a zone by its name."""
+    """Return the clock changes of a year for the time zone with this name."""
     return changes(zoneinfo.ZoneInfo(name), year)
 
 
 def difference(moment: datetime.datetime, zone: datetime.tzinfo) -> datetime.timedelta:
-    """What the zone's clock is ahead of UTC."""
+    """Return the UTC offset of the zone at this instant."""
     return moment.astimezone(zone).utcoffset() or datetime.timedelta(0)
 
 
@@ -67,7 +67,7 @@ def _later(begin: datetime.datetime, seconds: int) -> datetime.datetime:
 def _first_change(
     begin: datetime.datetime, ends_s: tuple[int, int], zone: datetime.tzinfo
 ) -> Change:
-    """A change between two instants that differ; by halves."""
+    """Find a clock change by bisection between two instants whose UTC offsets differ."""
     low_s, high_s = ends_s
     old = difference(_later(begin, low_s), zone)
     while high_s - low_s > 1:
@@ -81,9 +81,10 @@ def _first_change(
 
 
 def named_change(first: datetime.datetime, last: datetime.datetime, zone: datetime.tzinfo) -> str:
-    """The change of the clock that is nearest to `last`, as a part of a name; empty: none is near.
+    """Return the text that identifies the clock change nearest to `last` in a crash key.
 
-    Those between the two instants count, and those up to 36 hours from them.
+    Changes between the two instants count, as do changes up to 36 hours outside them. Return an
+    empty string if there is no such change.
     """
     low, high = sorted((first, last))
     if high - low > _FAR:
@@ -104,6 +105,6 @@ def named_change(first: datetime.datetime, last: datetime.datetime, zone: dateti
     forward = change.after > change.before
     size = late - early
     short = ", by less than an hour" if size < _HOUR else ", by a day" if size > 9 * _HOUR else ""
-    # A gap has its first moment, and an overlap the moment before its end.
+    # A gap includes its first moment, and an overlap includes the moment before its end.
     midnight = ", over midnight" if (late - _SECOND).date() != (early - _SECOND).date() else ""
     return f" {'forward' if forward else 'back'}{short or midnight}"

@@ -1,7 +1,7 @@
-"""The check `dates`: APScheduler's jobs that run once run at the instant that is written.
+"""The check `dates`: a one-off APScheduler job must run at the specified instant.
 
-Its user guide: a date is an object, or text in ISO 8601 with a difference to UTC or without one;
-then it is a time of the trigger's zone. What the clock shows twice may be either of both.
+According to the user guide, a date is an object or an ISO 8601 string. Without a UTC offset, it is
+a local time in the trigger's zone. A local time that occurs twice may mean either instant.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ _JUNK: Final = ("x", " 1", "+", "+2:00", "Zulu", "\n\n")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """A time of a zone, and how it is given."""
+    """A time in a time zone, and the form in which it is passed to the trigger."""
 
     moment: Moment
     form: str
-    """`text`, `object` or `day`."""
+    """The form of the argument: `text`, `object` or `day`."""
     between: str
-    """Between date and time."""
+    """The separator between the date and the time."""
     difference: str
-    """To UTC, as it is written behind the time."""
+    """The UTC offset, as written after the time."""
     behind: str
-    """What does not belong to a date."""
+    """Trailing characters that make the text an invalid date."""
     library: str
 
 
@@ -52,12 +52,12 @@ def _cases(draw: DrawFn) -> Case:
 
 
 def strategy() -> SearchStrategy[Case]:
-    """All cases."""
+    """Return the strategy for the test cases of this check."""
     return _cases()
 
 
 def check(case: Case, subject: Cron) -> None:
-    """The only fire time of a trigger by date; ValueError for what is no date."""
+    """Check that a `DateTrigger` fires at the given time and rejects invalid dates."""
     from apscheduler.triggers.date import DateTrigger
 
     library = case.library if subject.release >= (3, 11) else "pytz"
@@ -67,7 +67,7 @@ def check(case: Case, subject: Cron) -> None:
     zone, wall = case.moment.tzinfo, case.moment.replace(tzinfo=None, fold=0)
     place = zones.zone_in(library, key)
     given, meant = _given(case, wall)
-    # Where the data of two libraries differ, there is no verdict.
+    # There is no verdict where the data of the two time zone libraries differ.
     expected = [at for at in meant if instants.wall_of(at, place) == instants.wall_of(at, zone)]
     junk = case.form == "text" and case.behind
     try:
@@ -85,7 +85,10 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _given(case: Case, wall: Moment) -> tuple[str | datetime.date, tuple[Moment, ...]]:
-    """What is handed over, and the instants that it may mean; none: the clock skips it."""
+    """Return the argument for the trigger and the instants that it may mean.
+
+    There are no such instants if a clock change skips the local time.
+    """
     zone = case.moment.tzinfo
     if case.form == "object":
         return wall, instants.instants_of(wall, zone)

@@ -1,7 +1,8 @@
-"""The check `describe`: what is a proper expression has words, which say all that it asks for.
+"""The check `describe`: every valid expression must get a complete description.
 
-Words in English are held against the expression: fixed times, months and weekdays by name, numbers
-of days and years, steps. In other languages nothing may be left unfilled or empty.
+English descriptions are compared with the expression: fixed times, names of months and weekdays,
+numbers of days and years, and steps. In other languages, the description must not be empty or
+contain an unfilled placeholder.
 """
 
 from __future__ import annotations
@@ -44,12 +45,12 @@ _TO_SPEAK: Final = Options(seconds_first=True)
 
 
 def strategy() -> SearchStrategy[Case]:
-    """An expression, mostly well formed, and how it is to be described."""
+    """Return a strategy for a mostly valid expression and the options for describing it."""
     return st.tuples(_TEXTS, wordings())
 
 
 def check(case: Case, subject: Cron) -> None:
-    """Documented errors only; proper expressions are described, in full and in order."""
+    """Check that only documented errors occur and that valid expressions are described in full."""
     text, wording = case
     if subject.describe is None:
         return
@@ -69,7 +70,7 @@ def check(case: Case, subject: Cron) -> None:
         return
     except (IndexError, ValueError, KeyError, TypeError, AttributeError):
         if not proper and reading.verdict == OPEN and wording.part != "FULL":
-            return  # parts, unlike the whole, are described without a look at the values
+            return  # the subject validates values only when it describes the whole expression
         raise
     if proper or set(reading.reasons) == {"extra in a list"}:
         _is_sound(words, text, wording)
@@ -79,7 +80,7 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _is_explained(text: str, subject: Cron) -> None:
-    """What it reads it can explain, in its only way."""
+    """Check that a subject without wording options describes every expression that it accepts."""
     assert subject.describe is not None
     try:
         words = subject.describe(text, None)
@@ -93,7 +94,10 @@ def _zero_based(wording: Wording) -> bool:
 
 
 def _has_zero(text: str) -> bool:
-    """Weekdays that are no numbers from 1 to 7 have no meaning when they count from 1."""
+    """Return whether the weekday field has a step or one of the digits 0, 8 and 9.
+
+    Such a field has no defined meaning when weekdays are numbered from 1 to 7.
+    """
     week = _placed(text).get(Field.WEEKDAY, "*")
     return re.search(r"[08-9/]", week) is not None
 
@@ -116,11 +120,11 @@ def _placed(text: str) -> dict[Field, str]:
 
 
 def _says_all(words: str, text: str, wording: Wording) -> None:
-    """Everything that must be found in the words of an English description."""
+    """Check that an English description mentions the values of the expression and no others."""
     asked = _placed(text)
     placed = {field: "*" if _is_whole(field, part) else part for field, part in asked.items()}
     if any(placed[field] == "*" and asked[field] not in _OPEN for field in DAYS):
-        # Either of two restricted day fields is enough, and this one is never in the way.
+        # A day is due if either restricted day field matches, and this field matches every day.
         placed |= dict.fromkeys(DAYS, "*")
     wanted = [
         *_of_months(placed[Field.MONTH]),
@@ -138,7 +142,10 @@ def _says_all(words: str, text: str, wording: Wording) -> None:
 
 
 def _joins(words: str, placed: dict[Field, str], text: str) -> None:
-    """One of two restricted day fields is enough, unless one begins with a star."""
+    """Check that the description joins two restricted day fields correctly.
+
+    Either field is enough for a match, unless one of them begins with a star.
+    """
     day, week = (placed[field] for field in DAYS)
     terms = (*cut(day), *cut(week))
     if day in _OPEN or week in _OPEN or any(int(term.step or 2) == 1 for term in terms):
@@ -152,7 +159,7 @@ def _joins(words: str, placed: dict[Field, str], text: str) -> None:
 
 
 def _is_whole(field: Field, part: str) -> bool:
-    """A term asks for everything, so that nothing beside it needs a word."""
+    """Return whether one term selects every value, so that the other terms need no mention."""
     lowest = ("value", str(field.low))
     return any(
         int(term.step or "1") == 1
@@ -209,7 +216,7 @@ def _of_days(field: str) -> Iterator[tuple[str, str]]:
 
 
 def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
-    """A fixed time of day, in full; in a range of hours, the minute."""
+    """Yield the words required for a fixed time of day, or for the minute in a range of hours."""
     hours = cut(placed[Field.HOUR])
     if placed[Field.MINUTE].isdigit() and [term.kind for term in hours] == ["range"]:
         if hours[0].step is None:
@@ -234,7 +241,7 @@ def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str,
 
 
 def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
-    """Names of months and weekdays that the expression does not name."""
+    """Yield the names of the months and weekdays that the expression does not select."""
     for field, names in ((Field.MONTH, _MONTHS[1:]), (Field.WEEKDAY, _DAYS)):
         terms: tuple[Term, ...] = cut(placed[field])
         if all(term.kind == "value" and term.step is None for term in terms):
@@ -251,7 +258,7 @@ def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, 
 
 
 def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> None:
-    """Small letters for capitals, and numbers for names of months, change nothing."""
+    """Check that the description stays the same when month names are replaced by numbers."""
     assert subject.describe is not None
     placed = _placed(text)
     month = placed[Field.MONTH].lower()

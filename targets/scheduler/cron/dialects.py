@@ -1,6 +1,6 @@
-"""The languages of the subjects: what each accepts and refuses, and what it takes it to mean.
+"""The cron dialect of each subject: the expressions it accepts and rejects, and their meaning.
 
-All that differs between subjects on purpose is here, as data, each with its source.
+All intended differences between subjects are listed here as data, each with its source.
 """
 
 from __future__ import annotations
@@ -24,61 +24,75 @@ WORDS: Final = MappingProxyType(
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Dialect:
-    """A language, equal to itself alone. It refuses what is in neither `kinds` nor `unsure`."""
+    """The cron syntax and semantics of one subject. Instances are compared by identity.
+
+    The subject must reject terms that are in neither `kinds` nor `unsure`.
+    """
 
     counts: frozenset[int] = frozenset({5})
-    """How many fields an expression may have."""
+    """The numbers of fields that an expression may have."""
     seconds: str = ""
-    """Where the second stands in six fields: `first`, `last`, or `option` (the user says)."""
+    """The position of the seconds among six fields: `first`, `last`, or `option` if
+    configurable."""
     words: Mapping[str, str] = dataclasses.field(default_factory=lambda: WORDS)
     kinds: frozenset[str] = frozenset({"star", "value", "range"})
-    """Kinds, or spellings, of terms that must be accepted where they make sense."""
+    """The kinds and spellings of terms that must be accepted in the fields where they apply."""
     unsure: frozenset[str] = frozenset()
-    """Kinds, spellings and reasons of refusal that its documentation leaves open: no verdict."""
+    """The kinds, spellings and rejection reasons that are undocumented and so get no verdict."""
     says_all: bool = False
-    """It says what lists of anything mean, and that a step from a weekday goes on to 7."""
+    """Whether the dialect defines lists of any terms, and lets a step from a weekday run up to
+    7."""
     names: bool = True
-    """Months and weekdays have names of three letters, capital or small."""
+    """Whether months and weekdays have case-insensitive three-letter names."""
     sunday: int = 0
-    """The number of Sunday; Monday has the next one, or 0."""
+    """The number of Sunday. Monday is the next number, or 0 if Sunday is 6."""
     seven: bool = True
-    """7 is Sunday too."""
+    """Whether 7 also means Sunday."""
     wraps: bool = False
-    """A range whose end is below its start goes on from the lowest number."""
+    """Whether a range whose end is below its start wraps around to the lowest value."""
     equal_is_all: bool = False
-    """A range from a number to itself is the whole field."""
+    """Whether a range from a number to itself selects the whole field."""
     long_steps: bool = True
-    """A step may be longer than the range that it goes along; else it is refused."""
+    """Whether a step may be longer than its range. If not, such a step must be rejected."""
     days: str = "either"
-    """Both day fields restricted: `either` is enough, `both` must hold, or `star`: both must hold
-    if one of the fields begins with a star."""
+    """How two restricted day fields combine.
+
+    With `either`, one match is enough. With `both`, both fields must match. With `star`, both must
+    match if one of them begins with a star.
+    """
     horizon_years: int = 40
-    """A match within so many years must be found."""
+    """The number of years within which the subject must find a match."""
     rules_join: bool = False
-    """A rule of days counts as a restriction like any other; else what it means beside the other
-    day field is not stated, but see `both_by`."""
+    """Whether a day rule, such as `15W`, combines with the other day field like a plain value.
+
+    If not, the combination is undefined, except for the rules in `both_by`.
+    """
     both_by: frozenset[str] = frozenset()
-    """Rules of days beside which the other day field must hold, too."""
+    """The day rules that require the other day field to match as well."""
     refuses_mixed: bool = False
-    """A weekday field with rules and numbers is refused; else what it means is not stated."""
+    """Whether a weekday field that mixes rules and numbers is rejected, rather than undefined."""
     refuses_never: bool = False
-    """What no day of any year matches is refused."""
+    """Whether an expression that matches no day of any year is rejected."""
     first_year: int = 1
-    """Nothing is due before it."""
+    """The first year in which anything is due."""
     last_year: int = 9999
-    """Nothing is searched behind it."""
+    """The last year that the subject searches."""
     gap: str = "any"
-    """What changes of the clock do. `after`: by Debian's rule; a fixed time that is skipped runs
-    right behind the gap, one that comes twice runs the first time; where minute or hour begins with
-    a star, whatever the clock shows runs. `after upwards`: so in that direction, if the change is
-    of less than three hours. `any`: that is not said."""
+    """The handling of clock changes.
+
+    - `after`: Debian's rule applies. A skipped fixed time runs right after the gap, and a repeated
+      one runs at its first occurrence. If the minute or hour begins with a star, every matching
+      time that the clock shows runs.
+    - `after upwards`: that rule applies to forward searches and changes of less than three hours.
+    - `any`: the behaviour is undocumented.
+    """
 
     documents_end: bool = False
-    """Where the calendar ends, a search ends with a documented error."""
+    """Whether a search that reaches the end of the calendar raises a documented error."""
 
     @property
     def ends_with_calendar(self) -> bool:
-        """Its search covers all years, and stops by itself where they end."""
+        """Whether the search covers all years and stops by itself after the last year."""
         return self.horizon_years >= self.last_year
 
 
@@ -94,8 +108,7 @@ REFERENCE: Final = Dialect(
     horizon_years=8000,
     gap="after",
 )
-"""CONTRACTS section 9 (b) and (c): what croner calls cron, with five fields; `reference/fields.py`
-says it in full."""
+"""The five-field dialect of the croner library, which `reference/fields.py` specifies in full."""
 
 CRONITER: Final = Dialect(
     counts=frozenset({5, 6, 7}),
@@ -115,7 +128,9 @@ CRONITER: Final = Dialect(
     refuses_mixed=True,
     documents_end=True,
 )
-"""Its README: six and seven fields, ranges that wrap, 7, `l`, `W`, `#`, `L5`, `H`, `R`, `?`."""
+"""The dialect in croniter's README: up to seven fields, wrapping ranges, 7 for Sunday, and the
+terms `l`, `W`, `#`, `L5`, `H`, `R` and `?`.
+"""
 
 CRONSIM: Final = Dialect(
     counts=frozenset({5, 6}),
@@ -129,7 +144,10 @@ CRONSIM: Final = Dialect(
     days="star",
     gap="after upwards",
 )
-"""Its README: Debian's cron, where one day field that begins with a star makes both needed."""
+"""The dialect in cronsim's README, which follows Debian's cron.
+
+Both day fields must match if one begins with a star.
+"""
 
 APSCHEDULER: Final = Dialect(
     words=MappingProxyType({}),
@@ -145,8 +163,10 @@ APSCHEDULER: Final = Dialect(
     days="both",
     first_year=1970,
 )
-"""Its user guide: all fields must match, weekdays count from Monday, 0. History of 3.5.0: steps are
-held against their ranges."""
+"""The dialect in APScheduler's user guide: all fields must match, and Monday is 0.
+
+According to the changelog of 3.5.0, steps are validated against their ranges.
+"""
 
 DESCRIPTOR: Final = Dialect(
     counts=frozenset({5, 6, 7}),
@@ -164,5 +184,8 @@ DESCRIPTOR: Final = Dialect(
         | {"extra in a list", "line breaks", "last word", "question with a step"}
     ),
 )
-"""Its README: it describes expressions of other parsers, Quartz's signs included, and says of no
-expression that it is refused for its values."""
+"""The dialect in cron-descriptor's README.
+
+The package describes expressions of other parsers, including Quartz's special characters, and does
+not promise to reject values that are out of range.
+"""

@@ -1,8 +1,8 @@
-"""The check `hashes`: `H` and `R` of croniter stand for values of their range, all periods served.
+"""The check `hashes`, which tests croniter's `H` (hashed) and `R` (random) terms through `expand`.
 
-Plain: one value of the range, the same again for the same name. With a step: every step-th value
-from one of the first so many, to the end of the range. It is looked at what `expand` says. A word
-is hashed, too, and comes once in its period.
+Without a step, the term must select one value of its range, and the same value for the same name.
+With a step of N, it must select every Nth value, from one of the first N to the end of the range. A
+nickname such as `@daily` is hashed too, and must match once per period.
 """
 
 from __future__ import annotations
@@ -41,18 +41,18 @@ _PERIODS: Final[Mapping[str, tuple[datetime.timedelta, datetime.timedelta]]] = M
         "@annually": (365 * _DAY, 366 * _DAY),
     }
 )
-"""The shortest and the longest time from one match of a word to the next."""
+"""The shortest and longest allowed time between two matches of each nickname."""
 _START: Final = datetime.datetime(2023, 3, 5, 1, 2, 3)
 
 
 def strategy() -> SearchStrategy[Case]:
-    """An expression and the name that it is hashed with."""
+    """Return a strategy for an expression and the name (`hash_id`) that it is hashed with."""
     hashed = texts.HASHED | texts.HASHED | texts.HASHED | st.sampled_from(tuple(_PERIODS))
     return st.tuples(hashed, st.sampled_from(_NAMES) | st.text(max_size=5))
 
 
 def check(case: Case, subject: Cron) -> None:
-    """Every field that is a hash alone is looked at."""
+    """Check the expansion of each field that consists of a single `H` or `R` term."""
     text, name = case
     if "hash_id" not in subject.offers or not name:
         return
@@ -79,7 +79,7 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _comes_once(word: str, options: Options, subject: Cron) -> None:
-    """One match follows another after the period of the word."""
+    """Check that consecutive matches of a nickname are one period apart."""
     assert subject.following is not None
     found = subject.following(Question(word, _START, 4, offered(options, subject)))
     least, most = _PERIODS[word]
@@ -90,7 +90,7 @@ def _comes_once(word: str, options: Options, subject: Cron) -> None:
 
 
 def _expanded(text: str, options: Options, subject: Cron) -> Sequence[Sequence[Any]] | None:
-    """The values of each field; None: refused, as documented."""
+    """Return the values of each field, or None if croniter raises a documented error."""
     package: Any = subject.package
     random.seed(text)
     try:
@@ -106,7 +106,7 @@ def _is_of_range(field: Field, hashed: re.Match[str], found: Sequence[Any], case
     low = int(hashed[1]) if hashed[1] else field.low
     high = int(hashed[2]) if hashed[2] else high
     if field is Field.WEEKDAY and high > 6:
-        return  # Sunday is then its first value as well as its last
+        return  # Sunday would be both the first and the last value of the range
     values = set(range(field.low, 7 if field is Field.WEEKDAY else field.high + 1))
     values = values if list(found) == ["*"] else set(found)
     shown = f"{case!r}: {sorted(values)} for {hashed[0]!r} as {field.value[0]}"

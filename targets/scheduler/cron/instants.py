@@ -1,4 +1,4 @@
-"""Wall times and instants: which instants a zone's clock shows a wall time at, and the gaps."""
+"""Converts between wall-clock times and instants, including skipped and repeated times."""
 
 from __future__ import annotations
 
@@ -19,12 +19,15 @@ Moment = datetime.datetime
 
 
 def wall_of(moment: Moment, zone: datetime.tzinfo | None) -> Moment:
-    """What the clock of the zone shows; without a zone, moments are wall times written as UTC."""
+    """Return the naive wall-clock time of an instant in `zone`.
+
+    If `zone` is None, `moment` is already a wall-clock time that is labelled as UTC.
+    """
     return (moment if zone is None else moment.astimezone(zone)).replace(tzinfo=None, fold=0)
 
 
 def instants_of(wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...]:
-    """The instants, in UTC, at which the clock shows `wall`: none, one or two, upwards."""
+    """Return the zero, one or two UTC instants at which the clock shows `wall`, in order."""
     if zone is None:
         return (wall.replace(tzinfo=UTC),)
     found = []
@@ -36,8 +39,10 @@ def instants_of(wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...
 
 
 def behind_gap(wall: Moment, zone: datetime.tzinfo) -> tuple[Moment, Moment]:
-    """For a wall time in a gap of the clock: the first instant behind the gap, and the one that is
-    the gap's length later than asked for."""
+    """Return two instants to which a wall-clock time that the clock skips may be postponed.
+
+    They are the first instant after the gap, and the requested time plus the length of the gap.
+    """
     early, late = sorted(wall.replace(tzinfo=zone, fold=fold).astimezone(UTC) for fold in (0, 1))
     new = late.astimezone(zone).utcoffset()
     low, high = 0, int((late - early).total_seconds())
@@ -51,7 +56,7 @@ def behind_gap(wall: Moment, zone: datetime.tzinfo) -> tuple[Moment, Moment]:
 
 
 def spread(first: Moment, last: Moment, zone: datetime.tzinfo | None) -> datetime.timedelta:
-    """How far the zone's clock is set forward and back around two instants; zero: not at all."""
+    """Return how much the zone's UTC offset varies around two instants, or zero if it does not."""
     if zone is None:
         return datetime.timedelta(0)
     if not clocks.FIRST_YEAR + 1 < first.year <= last.year < clocks.LAST_YEAR - 1:
@@ -72,7 +77,7 @@ def spread(first: Moment, last: Moment, zone: datetime.tzinfo | None) -> datetim
 def walls_between(
     schedule: Schedule, low: Moment, high: Moment, upwards: bool = True
 ) -> Iterator[Moment]:
-    """Wall times from `low` to `high` that are due, in order."""
+    """Yield the wall-clock times from `low` to `high` that are due, in the search direction."""
     for day in _days(schedule, low.date(), high.date(), upwards):
         yield from schedule.walls(day, low, high, upwards)
 
@@ -80,7 +85,7 @@ def walls_between(
 def _days(
     schedule: Schedule, low: datetime.date, high: datetime.date, upwards: bool
 ) -> Iterator[datetime.date]:
-    """Days that are due; years and months that are not asked for are passed over at once."""
+    """Yield the days that are due, skipping unselected years and months in one step."""
     day = low if upwards else high
     years, months = schedule.years, schedule.months
     step = _DAY if upwards else -_DAY
@@ -99,7 +104,7 @@ def _days(
 
 
 def due(schedule: Schedule, wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...]:
-    """When a wall time that a schedule has is due by the rule of Debian's cron, in UTC."""
+    """Return the UTC instants at which Debian's cron runs a wall-clock time of the schedule."""
     found = instants_of(wall, zone)
     if schedule.by_clock or zone is None:
         return found
@@ -109,7 +114,7 @@ def due(schedule: Schedule, wall: Moment, zone: datetime.tzinfo | None) -> tuple
 def put_off(
     schedule: Schedule, found: Moment, zone: datetime.tzinfo
 ) -> Iterator[tuple[Moment, Moment]]:
-    """For each match that a gap just before `found` skipped: see `behind_gap`."""
+    """Yield the result of `behind_gap` for each match that a gap just before `found` skipped."""
     around = spread(found, found, zone)
     if around:
         wall = wall_of(found, zone)

@@ -1,4 +1,4 @@
-"""The check `match`: whether one time is due, at it, beside it and between two of them."""
+"""The check `match`: the subject must report correctly whether a given time is due."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 _YEAR: Final = datetime.timedelta(days=366)
 _OTHERS: Final = ("cron_bug", "from_start", "hash_id", "max_years")
-"""Options that no `match` has."""
+"""The options that no subject's `match` function accepts."""
 _BESIDE_S: Final = st.sampled_from((None, 0, 0, 0, 1, 30, 59, 60, -1, None, 1e-6, 0.999999, 3600))
-"""Seconds from a time that is due; None: it is no such time."""
+"""The offset in seconds from a time that is due. None leaves the drawn start unchanged."""
 
 
 @st.composite
 def cases(draw: DrawFn) -> Question:
-    """A time that is often due, or beside one that is."""
+    """Draw an expression and a time that is often at or near one of its matches."""
     chosen = draw(questions.OPTIONS)
     if draw(questions.NIGHT):
         return Question(draw(texts.DAILY), draw(moments.AWARE).replace(microsecond=0), 1, chosen)
@@ -34,18 +34,18 @@ def cases(draw: DrawFn) -> Question:
     start = draw(moments.STARTS)
     beside_s = draw(_BESIDE_S)
     if beside_s is not None:
-        with contextlib.suppress(OverflowError):  # the calendar ends
+        with contextlib.suppress(OverflowError):  # the end of the calendar was reached
             start = _due_after(text, chosen, start) + datetime.timedelta(seconds=beside_s)
     return Question(text, start, 1, chosen)
 
 
 def strategy() -> SearchStrategy[Question]:
-    """All cases."""
+    """Return the strategy for the test cases of this check."""
     return cases()
 
 
 def check(question: Question, subject: Cron) -> None:
-    """True within the minute, or second, that is due; False elsewhere."""
+    """Check that the subject returns True exactly within a minute, or second, that is due."""
     if subject.matches is None:
         return
     question = asked(question, subject, _OTHERS)
@@ -83,7 +83,7 @@ def check(question: Question, subject: Cron) -> None:
 
 
 def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
-    """At a change of the clock, by the rule of Debian's cron."""
+    """Check the subject's answer near a clock change against the rule of Debian's cron."""
     zone = question.start.tzinfo
     assert zone is not None
     moment = question.start.astimezone(datetime.UTC)
@@ -97,12 +97,13 @@ def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
 
 
 def _at_change(start: datetime.datetime) -> bool:
-    """Near a change of the clock `next` and `prev` say more."""
+    """Return whether a clock change is near. The checks `next` and `prev` cover such times."""
     return start.tzinfo is not None and bool(instants.spread(start, start, start.tzinfo))
 
 
 def _due_after(text: str, chosen: Options, start: datetime.datetime) -> datetime.datetime:
-    """A wall time that is due, within some years; the start itself if there is none."""
+    """Return the next wall-clock time that is due within five years, or `start` if there is
+    none."""
     schedule = read(text, CRONITER, chosen).schedule
     if schedule is None or not 2 < start.year < 9990:
         return start

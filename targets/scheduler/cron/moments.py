@@ -1,4 +1,4 @@
-"""Strategies of starts: near changes of clocks, leap days, ends of months and of the calendar."""
+"""Strategies for start times near clock changes, leap days, month ends and the calendar's ends."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ ZONES: Final = (
     *("Pacific/Fakaofo", "Australia/Adelaide", "America/Scoresbysund", "Asia/Kolkata"),
     *("Pacific/Kiritimati", "America/Los_Angeles", "Pacific/Norfolk", "Europe/Istanbul"),
 )
-"""Changes by half an hour, two hours and a whole day, at midnight, negative ones, and none."""
+"""Time zones whose clocks change by half an hour, two hours or a day, at midnight, with negative
+daylight saving time, or not at all.
+"""
 _YEARS: Final = (2022, 2022, 2019, 2011, 2016, 2024, 2018, 2021, 2007, *range(1990, 2037))
 _HOT: Final = (
     *(("Europe/Berlin", 2022), ("America/New_York", 2022), ("Asia/Hebron", 2022)),
@@ -41,7 +43,7 @@ _HOT: Final = (
     *(("America/Scoresbysund", 2024), ("Atlantic/Azores", 2022), ("Asia/Gaza", 2010)),
     *(("America/St_Johns", 2008), ("America/St_Johns", 2007), ("Pacific/Fakaofo", 2011)),
 )
-"""Zones and years with one kind of change each, in which packages went wrong."""
+"""Zones and years, each with one kind of clock change that packages have handled wrongly."""
 _NEAR: Final = (
     *((2024, 2, 28), (2024, 2, 29), (2023, 2, 28), (2023, 12, 31), (2024, 1, 1), (2021, 3, 15)),
     *((1970, 1, 1), (2000, 2, 29), (2038, 1, 19), (1999, 12, 31), (2099, 12, 31), (2100, 2, 28)),
@@ -60,7 +62,7 @@ _MICROSECONDS: Final = (0, 0, 0, 0, 1, 999_999, 500_000)
 
 
 def _dates() -> list[datetime.date]:
-    """Interesting days, and the first and last days of months of some years."""
+    """Return notable dates, and days at the start, middle and end of each month of three years."""
     edges = [
         datetime.date(year, month, day)
         for year in (2021, 2023, 2024)
@@ -88,7 +90,7 @@ _UNITS: Final = st.sampled_from((3600, 1800, 900, 86_400, 60, 1, 600))
 
 @st.composite
 def _naive(draw: DrawFn) -> datetime.datetime:
-    """A wall time without a zone, near an interesting date or anywhere."""
+    """Draw a naive time, either on a notable date or on any date."""
     wall = datetime.datetime.combine(draw(_DAY), draw(_TIME))
     return wall.replace(microsecond=draw(_MICROSECOND))
 
@@ -98,7 +100,7 @@ NAIVE: Final = _naive()
 
 @st.composite
 def _aware(draw: DrawFn) -> datetime.datetime:
-    """A time of a zone, mostly about a day around a change of its clock."""
+    """Draw an aware time, mostly within about a day of a clock change in its zone."""
     name, year = draw(_PLACE)
     which = draw(_WHICH)
     zone = _zone(name)

@@ -1,4 +1,4 @@
-"""What is unusual in an expression, as a part of the name of a crash."""
+"""Names the unusual part of an expression for use in a crash key."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ from fuzzfarm.targets.scheduler.implementation import Options
 
 
 def refused(text: str, dialect: Dialect, options: Options, accepts: Callable[[str], bool]) -> str:
-    """The least that a subject refuses of a text that is of its language.
+    """Name the smallest part of a valid expression that the subject rejects.
 
-    Each field is tried among stars: the first that it refuses then is to blame, else all are.
+    Each field is tried alone, with stars in the others. The first field that is rejected is blamed.
+    If none is, all fields are.
     """
     if text.startswith("@"):
         return "a word"
@@ -27,7 +28,7 @@ def refused(text: str, dialect: Dialect, options: Options, accepts: Callable[[st
 
 
 def kinds(placed: Mapping[Field, str]) -> str:
-    """The one field that is more than stars and values, and how; else that several are."""
+    """Name the only term kind other than stars and values, or report that there are several."""
     found = list(_kinds(placed))
     if not found:
         return "stars and values"

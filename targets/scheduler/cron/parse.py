@@ -1,4 +1,4 @@
-"""The check `parse`: what a subject accepts and refuses is what its language says."""
+"""The check `parse`: a subject must accept and reject expressions as its dialect specifies."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ _LEAP_YEAR: Final = 2020
 
 
 def strategy() -> SearchStrategy[Case]:
-    """A text, well formed or not, and options."""
+    """Return a strategy for a valid or invalid expression and its options."""
     return st.tuples(texts.texts(), questions.OPTIONS)
 
 
 def check(case: Case, subject: Cron) -> None:
-    """Documented errors only; what the strict grammar is sure of is accepted, or refused."""
+    """Check that the subject agrees with the strict grammar and raises only documented errors."""
     text = case[0]
     options = offered(case[1], subject)
     reading = read(text, subject.dialect, options)
@@ -48,7 +48,7 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _is_possible(schedule: Schedule) -> bool:
-    """Whether a month asked for has a day asked for; a rule of days finds one in each."""
+    """Return whether a selected month contains a selected day. A day rule always counts as one."""
     return bool(schedule.day_rules) or any(
         min(schedule.days) <= calendar.monthrange(year, month)[1]
         for year in schedule.years or (_LEAP_YEAR,)
@@ -57,7 +57,7 @@ def _is_possible(schedule: Schedule) -> bool:
 
 
 def accepting(subject: Cron, options: Options) -> Callable[[str], bool]:
-    """Whether a subject accepts a text."""
+    """Return a function that reports whether the subject accepts an expression."""
 
     def accepts(text: str) -> bool:
         try:
@@ -70,7 +70,8 @@ def accepting(subject: Cron, options: Options) -> Callable[[str], bool]:
 
 
 def refusal(question: Question, subject: Cron, refused: Refused) -> Violation:
-    """What is wrong when a question is refused whose expression is of the subject's language."""
+    """Return the violation for a subject that rejected an expression that is valid in its
+    dialect."""
     text, options = question.text, question.options
     blame = naming.refused(text, subject.dialect, options, accepting(subject, options))
     return Violation(f"parse: refuses {blame}", f"{question!r}: {refused}")

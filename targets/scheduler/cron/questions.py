@@ -1,4 +1,4 @@
-"""Strategies of questions: an expression, a start that suits it, and options of the interface."""
+"""Strategies for queries: an expression, a start time that suits it, and API options."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ _OFTEN: Final = st.booleans()
 _HASH_ID: Final = st.sampled_from((None, None, None, None, "hello", "x", "job-2", "", "a"))
 _YEARS: Final = st.sampled_from((None, None, None, None, 1, 5, 100))
 _COUNT: Final = st.sampled_from((1, 2, 3, 1, 2, 4, 9, 24))
-"""Matches asked for in a row: many of them cost little more, and tell more of rare days."""
+"""The number of consecutive matches to request. Long runs cost little more and reach rare days."""
 
 
 @st.composite
 def _plain(draw: DrawFn) -> Options:
-    """The defaults, by any way and with any library of zones."""
+    """Draw the default options with any call sequence and any time zone library."""
     return Options(zones=draw(_LIBRARY), route=draw(_ROUTE))
 
 
 @st.composite
 def _special(draw: DrawFn) -> Options:
-    """Each option is a draw of its own."""
+    """Draw each option independently."""
     return Options(
         day_or=not draw(_RARELY),
         seconds_first=draw(_OFTEN),
@@ -47,17 +47,17 @@ def _special(draw: DrawFn) -> Options:
 
 
 OPTIONS: Final = st.one_of(_plain(), _plain(), _special())
-"""Mostly the defaults."""
+"""The strategy for options, which mostly yields the defaults."""
 NIGHT: Final = st.sampled_from((False, False, True))
-"""Whether it is about a change of a clock."""
+"""The strategy for whether a query is about a clock change."""
 _MOVES: Final = st.sampled_from((None, 0, 1, -1, 3, -3, 14, None, -14, 28))
 _FROM_MONTH: Final = st.sampled_from((1, 3))
-"""January, or March: behind it is the month that is short, and not always as short."""
+"""January or March. A backward search from March enters February, whose length varies."""
 
 
 @st.composite
 def _questions(draw: DrawFn) -> Question:
-    """An expression and a start, which may stand in one of its months and near one of its days."""
+    """Draw an expression and a start, which may be moved into one of the selected months."""
     chosen = draw(OPTIONS)
     if draw(NIGHT):
         return Question(draw(texts.DAILY), draw(moments.AWARE), draw(_COUNT), chosen)
@@ -75,7 +75,10 @@ _QUESTIONS: Final = _questions()
 def _near(
     text: str, chosen: Options, start: datetime.datetime, move: tuple[int, int]
 ) -> datetime.datetime:
-    """The start moved into the first month that is asked for from one on, and by some days."""
+    """Move the start into a selected month and then by some days.
+
+    `move` holds the month from which to look for a selected month, and the number of days.
+    """
     first, days = move
     schedule = read(text, CRONITER, chosen).schedule
     if schedule is None or not schedule.months or not 2 < start.year < 9990:
@@ -86,5 +89,5 @@ def _near(
 
 
 def strategy() -> SearchStrategy[Question]:
-    """All questions."""
+    """Return the strategy for queries."""
     return _QUESTIONS

@@ -1,4 +1,4 @@
-"""The strict grammar: what a dialect must say of a text, and what the text then means."""
+"""The strict grammar, which decides whether a dialect accepts an expression and what it means."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _SPACES: Final = (
     ("white space", re.compile(r"[^\S \t-\r]")),
     ("line breaks", re.compile(r"[\n-\r]")),
 )
-"""What Python takes for blanks, though it is neither a space nor a tab."""
+"""The characters other than space and tab that Python treats as whitespace."""
 _FIRM: Final = (*(reason for reason, _ in _SPACES), "other digits")
 _OTHER_DIGITS: Final = re.compile(r"(?![0-9])\d")
 _STARRED: Final = re.compile(r"\*")
@@ -32,13 +32,13 @@ _ORDER: Final = (Field.SECOND, *FIVE, Field.YEAR)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reading:
-    """A dialect's verdict of a text: `accept`, `refuse`, or `open` when both are fine."""
+    """The verdict on an expression: `accept`, `refuse`, or `open` if either outcome is allowed."""
 
     verdict: str
     reasons: tuple[str, ...] = ()
-    """Why it is refused or open, without values."""
+    """The reasons for a `refuse` or `open` verdict. They contain no values from the expression."""
     schedule: Schedule | None = None
-    """What it means if it is accepted; None: not stated."""
+    """The meaning of the expression if it is accepted, or None if the meaning is undefined."""
 
 
 def read(
@@ -47,7 +47,10 @@ def read(
     options: Options | None = None,
     start: datetime.datetime | None = None,
 ) -> Reading:
-    """What `dialect` says of `text`, with these options; `start` is where steps may count from."""
+    """Return the verdict of `dialect` on the expression `text`.
+
+    With the option `from_start`, steps count from `start`.
+    """
     options = options or Options()
     doubts: list[str] = []
     if text != text.strip() and "edge space" in dialect.unsure:
@@ -79,7 +82,7 @@ def read(
 
 
 _meaning: Final = functools.lru_cache(maxsize=4096)(meaning)
-"""The same few fields come again and again; nobody changes what one means."""
+"""A cached `meaning`. The same few fields recur, and callers never modify the result."""
 
 
 def _worded(text: str, dialect: Dialect) -> Reading:
@@ -90,7 +93,7 @@ def _worded(text: str, dialect: Dialect) -> Reading:
 
 
 def place(fields: list[str], dialect: Dialect, options: Options) -> dict[Field, str]:
-    """Which field is which; there are as many as the dialect can have."""
+    """Map each field to its text. The number of fields must be valid for the dialect."""
     first = dialect.seconds == "first" or options.seconds_first
     if len(fields) > 5 and first:
         order: tuple[Field, ...] = _ORDER
@@ -142,7 +145,7 @@ def _verdict(
 def _schedule(
     meanings: dict[Field, Meaning], dialect: Dialect, options: Options
 ) -> Schedule | None:
-    """None: how the two day fields go together is not stated."""
+    """Build the schedule, or return None if the combination of the day fields is undefined."""
     day, week = meanings[Field.DAY], meanings[Field.WEEKDAY]
     both = not day.open and not week.open
     joint = False
@@ -186,7 +189,7 @@ def _years(year: Meaning | None, dialect: Dialect) -> frozenset[int] | None:
 
 
 def is_never(schedule: Schedule) -> bool:
-    """No day of any year is due, as on 30 February: 28 years have every calendar there is."""
+    """Return whether no day of any year is due, as with 30 February."""
     if schedule.years is not None:
         return False
     return not any(schedule.due_on(day) for month in schedule.months for day in _days_of(month))
@@ -194,7 +197,7 @@ def is_never(schedule: Schedule) -> bool:
 
 @functools.lru_cache(maxsize=12)
 def _days_of(month: int) -> tuple[datetime.date, ...]:
-    """The days of a month in all calendars that there are: 28 years have them."""
+    """Return the days of this month over 28 years, which cover every calendar layout."""
     return tuple(
         datetime.date(year, month, day)
         for year in range(2000, 2028)

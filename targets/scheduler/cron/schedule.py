@@ -1,4 +1,4 @@
-"""What an expression means: on which days and at which times of day it is due, by wall clock."""
+"""The meaning of a cron expression: the days and wall-clock times at which it is due."""
 
 from __future__ import annotations
 
@@ -9,9 +9,12 @@ from collections.abc import Iterator
 from typing import Final
 
 Rule = tuple[str, int, int]
-"""A rule of days: `("last", 0, 0)` of the month, `("before-last", n, 0)` days before it,
-`("last-workday", 0, 0)`, `("nearest-workday", day, 0)`, `("nth", weekday, n)`,
-`("last-weekday", weekday, 0)`. Weekdays count from Sunday, 0."""
+"""A day rule, which selects a day that depends on the month. Sunday is weekday 0.
+
+The rules are `("last", 0, 0)`, `("before-last", n, 0)` for n days before the last day,
+`("last-workday", 0, 0)`, `("nearest-workday", day, 0)`, `("nth", weekday, n)` and `("last-weekday",
+weekday, 0)`.
+"""
 
 ALL_YEARS: Final[frozenset[int] | None] = None
 _HOUR: Final = datetime.timedelta(hours=1) - datetime.timedelta(microseconds=1)
@@ -23,7 +26,10 @@ SUNDAY: Final = 0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Schedule:
-    """The values of each field. A wall time is due when every field has it, but see `either`."""
+    """The selected values of each field.
+
+    A wall-clock time is due if every field matches it. `either` relaxes this for the day fields.
+    """
 
     seconds: tuple[int, ...]
     minutes: tuple[int, ...]
@@ -31,21 +37,21 @@ class Schedule:
     days: frozenset[int]
     months: frozenset[int]
     weekdays: frozenset[int]
-    """From Sunday, 0, to Saturday, 6."""
+    """The weekdays, from 0 for Sunday to 6 for Saturday."""
     years: frozenset[int] | None = ALL_YEARS
     day_rules: frozenset[Rule] = frozenset()
     weekday_rules: frozenset[Rule] = frozenset()
     either: bool = False
-    """A day is due when one of the two day fields has it; else both must."""
+    """Whether a day is due if one of the two day fields matches. Otherwise both must match."""
     any_hour: bool = False
-    """The hour field is open: it is no job at a fixed time of day."""
+    """Whether the hour field is unrestricted, so that the job has no fixed time of day."""
     goes_round: bool = False
-    """A range of some field goes on from the lowest number."""
+    """Whether a range in some field wraps around to the lowest value."""
     by_clock: bool = False
-    """Its hours or minutes begin with a star: Debian's cron then goes by the clock alone."""
+    """Whether the hour or minute begins with a star. Debian's cron then follows the wall clock."""
 
     def due_on(self, day: datetime.date) -> bool:
-        """Whether some time of this day is due."""
+        """Return whether any time of this day is due."""
         if day.month not in self.months or (self.years is not None and day.year not in self.years):
             return False
         weekday = day.isoweekday() % 7
@@ -54,11 +60,11 @@ class Schedule:
         return (by_day or by_week) if self.either else (by_day and by_week)
 
     def due_at(self, wall: datetime.datetime) -> bool:
-        """Whether this wall time, to the second, is due."""
+        """Return whether this wall-clock time is due, to the second."""
         return not self.misses(wall)
 
     def misses(self, wall: datetime.datetime) -> str:
-        """The first field that does not have this wall time; empty: it is due."""
+        """Return the first field that does not match the time, or an empty string if it is due."""
         if wall.microsecond or wall.second not in self.seconds:
             return "second"
         if wall.minute not in self.minutes:
@@ -74,7 +80,7 @@ class Schedule:
     def walls(
         self, day: datetime.date, low: datetime.datetime, high: datetime.datetime, upwards: bool
     ) -> Iterator[datetime.datetime]:
-        """The times of a day that is due, from `low` to `high`, upwards or downwards."""
+        """Yield the scheduled times of a day between `low` and `high`, ascending or descending."""
         way = 1 if upwards else -1
         for hour in self.hours[::way]:
             block = datetime.datetime(day.year, day.month, day.day, hour)
@@ -112,7 +118,7 @@ def _holds(rule: Rule, day: datetime.date) -> bool:
 
 
 def _workday_near(year: int, month: int, day: int) -> int:
-    """The day from Monday to Friday next to this one that is in the same month."""
+    """Return the day from Monday to Friday that is nearest to `day` within the same month."""
     last = calendar.monthrange(year, month)[1]
     weekday = datetime.date(year, month, day).isoweekday() % 7
     if weekday == SATURDAY:

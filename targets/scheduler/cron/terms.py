@@ -1,4 +1,4 @@
-"""The smallest parts of an expression: a field is terms between commas, whatever the dialect."""
+"""Splits a field of a cron expression into its comma-separated terms, for any dialect."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final
 
 
 class Field(enum.Enum):
-    """A place in an expression, with the lowest and the highest number that it can hold."""
+    """A field of an expression, with the lowest and highest number that it can hold."""
 
     SECOND = ("second", 0, 59)
     MINUTE = ("minute", 0, 59)
@@ -21,12 +21,12 @@ class Field(enum.Enum):
 
     @property
     def low(self) -> int:
-        """The lowest number."""
+        """The lowest value of the field."""
         return int(self.value[1])
 
     @property
     def high(self) -> int:
-        """The highest number."""
+        """The highest value of the field."""
         return int(self.value[2])
 
 
@@ -40,15 +40,18 @@ MONTHS: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Term:
-    """`kind` of: star, question, value, range, last, last-in-words, last-workday, workday,
-    before-last, to-last, last-weekday, nth, nth-range, hash, junk, empty."""
+    """One comma-separated part of a field.
+
+    `kind` is one of star, question, value, range, last, last-in-words, last-workday, workday,
+    before-last, to-last, last-weekday, nth, nth-range, hash, junk and empty.
+    """
 
     kind: str
     first: str = ""
     last: str = ""
     step: str | None = None
     spelling: str = ""
-    """Which of several spellings of one kind it is."""
+    """The spelling that was used, for kinds that have several."""
 
 
 _VALUE: Final = r"[0-9]+|[a-z]{3}"
@@ -88,12 +91,12 @@ _JUNK: Final = tuple(
         ("letters", r".*"),
     )
 )
-"""What is no term, by the first form that it has."""
+"""The categories of text that is not a valid term. The first matching pattern applies."""
 _EMPTY: Final = Term("empty")
 
 
 def cut(field: str) -> tuple[Term, ...]:
-    """The terms of a field. Nothing is judged but the form; capitals mean small letters."""
+    """Split a field into terms by syntax alone, ignoring case. Values are not validated."""
     return tuple(_term(part) for part in field.lower().split(","))
 
 

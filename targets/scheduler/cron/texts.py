@@ -1,7 +1,8 @@
-"""Strategies of expressions: fields, lists, ranges, steps, names, words, signs, and damaged text.
+"""Strategies for valid and damaged cron expressions.
 
-Each decision is a draw of its own, simple ones first, so that engines can mutate and shrink them.
-Strategies without arguments are made once: to make and check one costs more than to draw from it.
+Each decision is a separate draw with the simplest choice first, so that engines can mutate and
+shrink it. Strategies without arguments are built once, because building and validating a strategy
+costs more than drawing from it.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ _OPEN: Final = (Field.DAY, Field.WEEKDAY)
 
 
 def _values(field: Field) -> SearchStrategy[str]:
-    """One value of a field: interesting, any, by name, or with a leading zero."""
+    """Return a strategy for one value of a field: a number, a name or a zero-padded number."""
     edges = [str(number) for number in _EDGES[field]]
     numbers = [str(number) for number in range(field.low, field.high + 1)]
     few = max(len(numbers) // (2 * len(edges)), 1)
@@ -77,7 +78,7 @@ _ENDS_OF_RANGE: Final = st.sampled_from(("up", "up", "up", "up", "as drawn", "as
 
 @st.composite
 def _terms(draw: DrawFn, field: Field) -> str:
-    """One term of a field, well formed; a range may be reversed or of one value."""
+    """Draw one well-formed term of a field. A range may be reversed or have equal ends."""
     form = draw(_FORMS[field])
     match form:
         case "value":
@@ -104,7 +105,7 @@ TERMS: Final = {field: _terms(field) for field in Field}
 
 
 def _fields(field: Field) -> SearchStrategy[str]:
-    """A field: mostly one term, often a star."""
+    """Return a strategy for a whole field, which is usually a star or a single term."""
     term = TERMS[field]
     star = st.sampled_from(("*", "*", "*", "?") if field in _OPEN else ("*",))
     return st.one_of(
@@ -124,12 +125,12 @@ _LISTS: Final = {
     )
     for field in Field
 }
-"""As `FIELDS`, without those that are open."""
+"""The strategies for fields of one or two terms, which exclude a lone `*` or `?`."""
 
 
 @st.composite
 def _hashes(draw: DrawFn, field: Field) -> str:
-    """`H` or `R`, with a range and a step or without."""
+    """Draw an `H` or `R` term with an optional range and an optional step."""
     letter = draw(_LETTERS)
     bounds = f"({draw(_BOUNDS[field])}-{draw(_BOUNDS[field])})" if draw(_BOOLEANS) else ""
     return letter + bounds + draw(_HASH_STEPS)
@@ -153,7 +154,7 @@ _SECOND_AT: Final = st.sampled_from((5, 0))
 
 @st.composite
 def _proper(draw: DrawFn, counted: bool) -> str:
-    """An expression whose form is right, whatever it asks for; `counted`: five to seven fields."""
+    """Draw a well-formed expression with five fields, or with five to seven if `counted` is set."""
     count = draw(_COUNTS) if counted else 5
     parts = [draw(FIELDS[field]) for field in FIVE]
     if count > 5:
@@ -166,14 +167,14 @@ def _proper(draw: DrawFn, counted: bool) -> str:
 PROPER: Final = _proper(counted=True)
 FIVE_FIELDS: Final = _proper(counted=False)
 _WHICH: Final = st.sampled_from((0, 1, 2, 3, 4, 2, 4))
-"""Day fields are where most rules are."""
+"""The index of a field. The day fields are favoured because they have the most rules."""
 _BASES: Final = st.sampled_from(("* * * * *", "0 0 * * *", "* * * * *", "30 12 1 1 *"))
 _MORE: Final = st.sampled_from(("", "", "", "first", "last", "year"))
 
 
 @st.composite
 def _lone(draw: DrawFn) -> str:
-    """An expression that asks for something unusual in one field alone."""
+    """Draw an expression in which only one field is unusual."""
     parts = draw(_BASES).split(" ")
     more = draw(_MORE)
     at = draw(_WHICH)
@@ -211,12 +212,12 @@ _RARE: Final = st.sampled_from(
         "31W 2 *",
     )
 )
-"""What comes once in years, if ever."""
+"""Day, month and weekday fields that match once in several years, or never."""
 
 
 @st.composite
 def _sparse(draw: DrawFn) -> str:
-    """A fixed time of day on certain days: what searches have to look for."""
+    """Draw a fixed time of day on few days, so that the subject has to search far."""
     shape = draw(_SHAPES)
     clock = f"{draw(VALUES[Field.MINUTE])} {draw(VALUES[Field.HOUR])}"
     if shape == "rare":
@@ -234,7 +235,7 @@ SPARSE: Final = _sparse()
 
 @st.composite
 def _ruled(draw: DrawFn) -> str:
-    """A fixed time of day and one rule of days: which day it is, each month decides anew."""
+    """Draw a fixed time of day with one day rule, whose date differs from month to month."""
     field = draw(_RULED)
     sign = draw(_SIGN[field]).format(draw(VALUES[field]))
     days = f"{sign} * *" if field is Field.DAY else f"* * {sign}"
@@ -263,7 +264,7 @@ _OFTEN: Final = st.sampled_from(
 
 @st.composite
 def _daily(draw: DrawFn) -> str:
-    """Some times of every day, or almost, at an hour at which clocks are changed."""
+    """Draw an expression that matches on most days, often in an hour in which clocks change."""
     return f"{draw(_MINUTES)} {draw(_HOURS)} {draw(_OFTEN)}"
 
 
@@ -272,7 +273,7 @@ DAILY: Final = _daily()
 
 @st.composite
 def _hashed(draw: DrawFn) -> str:
-    """An expression with `H` or `R` in some fields."""
+    """Draw an expression with `H` or `R` in some fields."""
     count = draw(_COUNTS)
     return " ".join([draw(_HASHED[field]) for field in _PLACES[:count]])
 
@@ -297,7 +298,7 @@ _ALPHABET: Final = "0123456789*/-,?#LWHR()@ \tjanmonsu\u0661\u00a0"
 _TEXT: Final = st.text(_ALPHABET, max_size=6) | st.text(max_size=4)
 _LENGTHS: Final = st.sampled_from((24, 40, 60, 100))
 _TAILS: Final = st.sampled_from(("", "x", ",", "/", "-"))
-"""Behind a long list: where patterns that backtrack take for ever."""
+"""The text after a long list, which can make a regular expression backtrack without end."""
 _GAPS: Final = st.sampled_from(GAPS)
 _WHERE: Final = st.sampled_from(("at", "everywhere", "behind", "around"))
 _NO_SIGNS: Final = {field: st.sampled_from(signs) for field, signs in NO_SIGNS.items()}
@@ -306,7 +307,7 @@ _FORM: Final = st.sampled_from(DAMAGES)
 
 @st.composite
 def _damaged(draw: DrawFn) -> str:
-    """An expression in which one thing is wrong, or only unusual."""
+    """Draw an expression with one invalid or unusual detail."""
     parts = draw(_DAMAGED_BASES).split(" ")
     form, at = draw(_DAMAGED), draw(_WHICH)
     field = FIVE[at]
@@ -336,7 +337,7 @@ def _damaged(draw: DrawFn) -> str:
 
 
 def _with_gap(text: str, gap: str, where: str, at: int) -> str:
-    """An expression with something else than a blank behind field `at`, everywhere, or around."""
+    """Put `gap` in place of the space after field `at` or of all spaces, or add it at the ends."""
     match where:
         case "around":
             return gap + text + gap
@@ -358,10 +359,10 @@ _WALKED: Final = st.one_of(
 
 
 def texts() -> SearchStrategy[str]:
-    """Any expression, many of them damaged."""
+    """Return a strategy for expressions of all kinds, many of them damaged."""
     return _TEXTS
 
 
 def walked() -> SearchStrategy[str]:
-    """Expressions to be walked along: well formed."""
+    """Return a strategy for well-formed expressions whose matches are to be iterated."""
     return _WALKED

@@ -1,7 +1,8 @@
-"""The check `triggers`: APScheduler's own triggers, by field, by interval and combined.
+"""The check `triggers`, which tests APScheduler's cron, interval and combined triggers.
 
-Fire times move on, stay between the start and the end, match every field, and none is passed over;
-an interval is kept in absolute time; a combination fires when both, or one of them, would.
+Fire times must advance, stay between the start and end dates and match every field, and no match
+may be skipped. An interval must be kept in absolute time. `AndTrigger` must fire when both of its
+triggers would, and `OrTrigger` when either would.
 """
 
 from __future__ import annotations
@@ -30,13 +31,13 @@ _LATER: Final = datetime.timedelta(seconds=1)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """The fields of a cron trigger, an interval, bounds, a start, and how they go together."""
+    """A trigger to test: its cron fields, interval, date bounds and kind, and the current time."""
 
     fields: tuple[tuple[str, str], ...]
     seconds: int
     start: datetime.datetime
     begins: int | None
-    """Seconds from the start to the first date; None: there is none."""
+    """The seconds from `start` to the trigger's start date, or None if it has no start date."""
     ends: int | None
     how: str
     jitter: int | None
@@ -45,7 +46,7 @@ class Case:
 
 @st.composite
 def parts(draw: DrawFn, name: str) -> str:
-    """One field of the trigger."""
+    """Draw the value of the trigger field with this name."""
     match name:
         case "year":
             return draw(st.sampled_from(("*", "2022", "2019-2024", "*/2", "2023,2030")))
@@ -67,7 +68,7 @@ def parts(draw: DrawFn, name: str) -> str:
 
 @st.composite
 def cases(draw: DrawFn) -> Case:
-    """Any trigger."""
+    """Draw a trigger of any kind."""
     names = draw(st.lists(st.sampled_from(_NAMES), min_size=1, max_size=4, unique=True))
     return Case(
         fields=tuple((name, draw(parts(name))) for name in _NAMES if name in names),
@@ -82,12 +83,12 @@ def cases(draw: DrawFn) -> Case:
 
 
 def strategy() -> SearchStrategy[Case]:
-    """All cases."""
+    """Return the strategy for the test cases of this check."""
     return cases()
 
 
 def check(case: Case, subject: Cron) -> None:
-    """Some fire times in a row, as a scheduler asks for them."""
+    """Request consecutive fire times, as a scheduler would, and check each of them."""
     library = case.library if subject.release >= (3, 11) else "pytz"
     if not zones.has(library) or not zones.key_of(case.start):
         return
@@ -111,7 +112,7 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _is_no_oftener(case: Case, steady: Any, start: Moment, fired: list[Moment]) -> None:
-    """With jitter, each time belongs to a match of its own: the trigger without it gives them."""
+    """Check that each jittered fire time belongs to a separate match of the unjittered trigger."""
     last, now = None, start
     for found in fired:
         if instants.spread(start.astimezone(UTC), found.astimezone(UTC), case.start.tzinfo):
@@ -124,7 +125,10 @@ def _is_no_oftener(case: Case, steady: Any, start: Moment, fired: list[Moment]) 
 
 
 def _made(case: Case, zone: Any) -> Any:
-    """The trigger; None: this release has no such one, or refuses the values, as documented."""
+    """Build the trigger.
+
+    Return None if this release lacks it or rejects the values as documented.
+    """
     from apscheduler.triggers.cron import CronTrigger
     from apscheduler.triggers.interval import IntervalTrigger
 
@@ -181,7 +185,7 @@ def _is_right(
     if case.how == "calendar":
         low = high = None
     if case.how == "calendar" and not behind:
-        return  # its first date is what it was told, even one that is over
+        return  # the first fire time is the start date, even if that is in the past
     if found < before or (behind and found == before):
         raise Violation(f"triggers: {case.how} does not move on", shown)
     if case.jitter and case.how == "cron":
@@ -213,7 +217,7 @@ def _fits(case: Case, found: Moment, shown: str) -> None:
 def _misses_none(
     case: Case, ends: tuple[Moment, Moment], bounds: tuple[Moment | None, Moment | None], shown: str
 ) -> None:
-    """The day of the result is the first that fits, and its seconds are the first of the day."""
+    """Check that the trigger skipped no earlier matching day and no earlier time on the day."""
     zone = case.start.tzinfo
     first, found = ends
     low = bounds[0]
@@ -237,7 +241,10 @@ def _misses_none(
 
 
 def _implied(case: Case, day: Moment) -> bool:
-    """Fields below the least one that is given are at their lowest."""
+    """Return whether the day matches the omitted fields, which default to their minimum.
+
+    This default applies to fields that are less significant than every given field.
+    """
     given = [_NAMES.index(name) for name, _ in case.fields]
     least = max(given)
     if least < 1 and day.month != 1:
@@ -246,7 +253,7 @@ def _implied(case: Case, day: Moment) -> bool:
 
 
 def _times(case: Case, low: datetime.time, high: datetime.time) -> list[datetime.time]:
-    """The times of a day that the fields name, from `low` to `high`: the first one of them."""
+    """Return a list with the first matching time of day from `low` to `high`, or an empty list."""
     given = dict(case.fields)
     least = max(_NAMES.index(name) for name in given)
     values = []
@@ -298,7 +305,7 @@ def _position(text: str, wall: Moment) -> bool:
 
 
 def _number(text: str, value: int, low: int) -> bool:
-    """Whether a list of values, ranges and steps has a number."""
+    """Return whether a list of values, ranges and steps selects `value`."""
     for part in text.split(","):
         span, _, step = part.partition("/")
         first, _, last = span.partition("-")

@@ -1,4 +1,4 @@
-"""What one field means in a dialect: its numbers, its rules of days, and what speaks against it."""
+"""Interprets one field in a dialect: its numbers, its day rules and any reasons to reject it."""
 
 from __future__ import annotations
 
@@ -21,39 +21,39 @@ WORDED: Final = {
     "nth": Field.WEEKDAY,
     "nth-range": Field.WEEKDAY,
 }
-"""Kinds of terms that have a meaning in one field only."""
+"""The kinds of terms that are valid in only one field, each with that field."""
 MAX_DIGITS: Final = 9
 _SIZES: Final = ("big", "small")
 
 
 @dataclasses.dataclass(slots=True)
 class Meaning:
-    """Of one field, filled term by term."""
+    """The meaning of one field, which is built up term by term."""
 
     numbers: set[int] = dataclasses.field(default_factory=set)
     rules: set[Rule] = dataclasses.field(default_factory=set)
     open: bool = False
-    """It is a lone `*` or `?`."""
+    """Whether the field is a lone `*` or `?`."""
     begins_with_star: bool = False
     wrong: list[str] = dataclasses.field(default_factory=list)
-    """Reasons why the dialect must refuse it."""
+    """The reasons why the dialect must reject the field."""
     doubts: list[str] = dataclasses.field(default_factory=list)
-    """Reasons why no verdict is fair, though it has a meaning if it is accepted."""
+    """The reasons why the subject may either accept or reject the field."""
     unknown: bool = False
-    """What it means is not stated."""
+    """Whether the dialect leaves the meaning of the field undefined."""
     goes_round: bool = False
-    """A range goes on from the lowest number."""
+    """Whether a range wraps around to the lowest value."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Phase:
-    """Where the steps of a field count from, if not from its start."""
+    """The value from which the steps of a field count, instead of the field's lowest value."""
 
     offset: int
 
 
 class _Reader:
-    """Reads the terms of one field into its meaning."""
+    """An interpreter that collects the terms of one field into a `Meaning`."""
 
     def __init__(self, field: Field, dialect: Dialect, phase: Phase | None) -> None:
         self.field = field
@@ -62,7 +62,10 @@ class _Reader:
         self.into = Meaning()
 
     def refuse(self, reason: str, which: str = "") -> None:
-        """The dialect must refuse this, or leaves it open; `which` of such cases it is."""
+        """Record a reason to reject the field, or a doubt if the dialect leaves that reason open.
+
+        `which` is appended to the reason to distinguish its cases.
+        """
         if reason in self.dialect.unsure:
             self.into.doubts.append(reason)
         else:
@@ -70,7 +73,7 @@ class _Reader:
         self.into.unknown = True
 
     def doubt(self, reason: str) -> None:
-        """Accepted by some, refused by others."""
+        """Record that either verdict is allowed, if the dialect leaves this reason open."""
         if reason in self.dialect.unsure:
             self.into.doubts.append(reason)
 
@@ -139,7 +142,7 @@ class _Reader:
         self.into.doubts.append("hash")
 
     def span(self, term: Term) -> None:
-        """`*`, a value or a range, with or without a step."""
+        """Interpret `*`, a value or a range, with or without a step."""
         low, high = self.field.low, self.highest()
         step = int(term.step) if term.step is not None else 1
         if term.kind == "star":
@@ -186,8 +189,11 @@ class _Reader:
         self.fill(first, high, step, term)
 
     def plain_seven(self, first: int, term: Term) -> bool:
-        """7 closes a range that begins on another day than Sunday. Where steps count from a start,
-        it is not stated whether such a range goes round its end."""
+        """Return whether a weekday range that contains 7 has a defined meaning.
+
+        It has one if 7 ends a range that does not begin on Sunday. If steps count from the start
+        time, it is undefined whether such a range wraps around.
+        """
         return self.dialect.says_all or (
             0 < first < 7 and (self.phase is None or term.step is None)
         )
@@ -225,7 +231,10 @@ class _Reader:
         return 6 if self.field is Field.WEEKDAY else self.field.high
 
     def number(self, text: str) -> int | None:
-        """The number of a value; None, and refused: it is none of this field."""
+        """Return the number that a value stands for.
+
+        If it is invalid, record why and return None.
+        """
         if text.isdigit():
             highest = self.field.high
             if self.field is Field.WEEKDAY and not self.dialect.seven:
@@ -282,5 +291,5 @@ class _Reader:
 
 
 def meaning(text: str, field: Field, dialect: Dialect, phase: Phase | None = None) -> Meaning:
-    """What the text of one field means; `phase`: steps count from there."""
+    """Return the meaning of one field's text. If `phase` is given, steps count from it."""
     return _Reader(field, dialect, phase).read(text)

@@ -1,9 +1,11 @@
-"""The checks `next` and `prev`: every instant is a match, and none is passed over.
+"""The checks `next` and `prev`: every result must be a match, and no match may be skipped.
 
-Instants are held against the strict grammar's meaning by brute force over days and minutes. Only
-what every user would expect is asked for where the clock of a zone is changed: results move on in
-absolute time and exist in the zone; a time that comes twice runs at least once, at a fixed time of
-day, and each time where the hour is open; one that the clock skips may run right behind the gap.
+Results are compared with a brute-force search over days and minutes that uses the strict grammar.
+Around a clock change, the checks require only what every user would expect:
+
+- Results advance in absolute time and exist in the zone.
+- A repeated time runs at least once for a fixed time of day, and both times if the hour is `*`.
+- A skipped time may run right after the gap.
 """
 
 from __future__ import annotations
@@ -28,10 +30,12 @@ _SECOND: Final = datetime.timedelta(seconds=1)
 _MINUTE: Final = datetime.timedelta(minutes=1)
 _THREE_HOURS: Final = datetime.timedelta(hours=3)
 _EDGE_YEARS: Final = 60
-"""So near to the ends of the calendar, what the calendar itself raises is no verdict."""
+"""The number of years at each end of the calendar in which `datetime` errors are tolerated."""
 _MOST_WALLS: Final = 10_000
-"""So many wall times are looked at between two results: each second of two hours and more. Where a
-clock skips a day, those of every second would take many seconds of time."""
+"""The most wall-clock times examined between two results, enough for each second of two hours.
+
+Without a limit, a clock change that skips a day would take many seconds to check.
+"""
 _NEEDED: Final[Mapping[str, tuple[str, object]]] = {
     "by another way": ("route", ""),
     "as seconds": ("floats", False),
@@ -39,16 +43,16 @@ _NEEDED: Final[Mapping[str, tuple[str, object]]] = {
     "with a limit of years": ("max_years", None),
     "with a name to hash": ("hash_id", None),
 }
-"""Options that a bug may need, as its name tells them, and their defaults."""
+"""The options that a bug may depend on: the text in its crash key, then the name and default."""
 
 
 class OtherData(Exception):
-    """Two libraries of time zones have other data of a zone: no verdict is fair."""
+    """Two time zone libraries have different data for a zone, so no verdict is possible."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Step:
-    """From one instant to the next one that the subject gave, in UTC."""
+    """The move from one UTC instant to the next result that the subject returned."""
 
     verb: str
     schedule: Schedule
@@ -57,21 +61,21 @@ class _Step:
     upwards: bool
     question: Question
     strict: bool
-    """Debian's rule holds at changes of the clock."""
+    """Whether Debian's rule applies at clock changes."""
 
 
 def check_next(question: Question, subject: Cron) -> None:
-    """What follows the start, upwards."""
+    """Check the matches that the subject finds after the start."""
     _check(question, subject, upwards=True)
 
 
 def check_prev(question: Question, subject: Cron) -> None:
-    """What precedes the start, downwards."""
+    """Check the matches that the subject finds before the start."""
     _check(question, subject, upwards=False)
 
 
 def _check(question: Question, subject: Cron, upwards: bool) -> None:
-    """As `_is_answered`; what is wrong is told of the plainest question that shows it."""
+    """Check the subject's answer, and report a violation for the simplest query that shows it."""
     question = asked(question, subject)
     try:
         _is_answered(question, subject, upwards)
@@ -80,9 +84,10 @@ def _check(question: Question, subject: Cron, upwards: bool) -> None:
 
 
 def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool) -> Violation:
-    """What is broken without a zone, an option or a way that is not needed for it.
+    """Return the violation after removing each zone and option that the failure does not need.
 
-    One bug then has one name, and another one that needs them has a name of its own.
+    The options that remain are added to the crash key. One bug thus gets one crash ID, and a bug
+    that depends on an option gets its own.
     """
     broken, question = _by_first_library(broken, question, subject, upwards)
     needs = ""
@@ -94,7 +99,7 @@ def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool)
             _is_answered(plainer, subject, upwards)
         except Violation as other:
             broken, question = other, plainer
-        except Exception:  # another bug, which has its own examples
+        except Exception:  # this is a different bug, which other inputs will report
             continue
         else:
             needs += f", {needed}" if needed in _NEEDED else ""
@@ -104,7 +109,7 @@ def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool)
 def _by_first_library(
     broken: Violation, question: Question, subject: Cron, upwards: bool
 ) -> tuple[Violation, Question]:
-    """What is broken with zones of several libraries has the name of the first of them."""
+    """Return the violation and query for the first time zone library that also shows a failure."""
     libraries = LIBRARIES[: LIBRARIES.index(question.options.zones)]
     for library in libraries if question.start.tzinfo is not None else ():
         options = dataclasses.replace(question.options, zones=library)
@@ -113,13 +118,13 @@ def _by_first_library(
             _is_answered(plainer, subject, upwards)
         except Violation as other:
             return other, plainer
-        except Exception:  # another bug, which has its own examples
+        except Exception:  # this is a different bug, which other inputs will report
             continue
     return broken, question
 
 
 def _without(needed: str, question: Question) -> Question:
-    """The question without one thing; itself: it has not that."""
+    """Return the query with one option reset to its default, or without its time zone."""
     if needed not in _NEEDED:
         naive = question.start.replace(tzinfo=None, fold=0)
         return dataclasses.replace(question, start=naive)
@@ -129,7 +134,7 @@ def _without(needed: str, question: Question) -> Question:
 
 
 def _is_answered(question: Question, subject: Cron, upwards: bool) -> None:
-    """The subject's answer is right, or a refusal that it documents."""
+    """Check that the subject answers correctly or raises a documented error."""
     walk = subject.following if upwards else subject.preceding
     if walk is None:
         return
@@ -163,11 +168,11 @@ def follow(
     dialect: Dialect,
     way: tuple[str, bool],
 ) -> None:
-    """Every result after the one before it, and what is said by there being no more of them."""
+    """Check each result against the previous one, and that the results do not end too early."""
     verb, upwards = way
     zone = question.start.tzinfo
     start = before = _utc(question.start)
-    for result in results:  # the worst first: a scheduler that stands still never ends
+    for result in results:  # checked first, because a scheduler that does not advance loops forever
         if (result.tzinfo is None) != (zone is None):
             raise Violation(f"{verb}: the zone of the start is lost", _show(question, result))
         found = _utc(result)
@@ -195,7 +200,7 @@ def follow(
 def _is_strict(
     dialect: Dialect, upwards: bool, ends: tuple[Moment, Moment], zone: datetime.tzinfo | None
 ) -> bool:
-    """Whether the dialect's rule for changes of the clock holds for those between two instants."""
+    """Return whether Debian's rule applies to the clock changes between two instants."""
     if dialect.gap != "after upwards":
         return dialect.gap == "after"
     low, high = sorted(ends)
@@ -203,12 +208,12 @@ def _is_strict(
 
 
 def _utc(moment: datetime.datetime) -> Moment:
-    """The instant; a wall time without a zone counts as one of UTC."""
+    """Convert a time to UTC. A naive time is taken to be in UTC already."""
     return moment.replace(tzinfo=UTC) if moment.tzinfo is None else moment.astimezone(UTC)
 
 
 def _is_of_zone(moment: datetime.datetime, zone: datetime.tzinfo | None, verb: str) -> None:
-    """What is not a time of the zone of the start is no answer."""
+    """Raise a violation unless the result is a time that exists in the zone of the start."""
     if zone is None:
         return
     found = moment.astimezone(UTC)
@@ -240,7 +245,7 @@ def _is_match(step: _Step, found: Moment, result: datetime.datetime) -> None:
 
 
 def _is_behind_gap(step: _Step, found: Moment) -> bool:
-    """Whether a match that the clock skipped was put off to here."""
+    """Return whether `found` is a match that was postponed because a clock change skipped it."""
     if step.zone is None or (step.strict and step.schedule.by_clock):
         return False
     for first, later in instants.put_off(step.schedule, found, step.zone):
@@ -263,7 +268,7 @@ def _nothing_between(step: _Step, found: Moment, result: datetime.datetime) -> N
 
 
 def _unit_apart(one: datetime.datetime, other: datetime.datetime) -> str:
-    """The largest unit in which two wall times differ: the field that was searched wrongly."""
+    """Return the largest unit in which two times differ, which is the wrongly searched field."""
     units = ("year", "month", "day", "hour", "minute")
     return next((unit for unit in units if getattr(one, unit) != getattr(other, unit)), "second")
 
@@ -271,7 +276,7 @@ def _unit_apart(one: datetime.datetime, other: datetime.datetime) -> str:
 def _first_between(
     step: _Step, low: Moment, high: Moment, spread: datetime.timedelta
 ) -> Moment | None:
-    """A match after `low` and before `high` that must not be left out."""
+    """Return the first required match strictly between `low` and `high`, or None."""
     walls = instants.walls_between(
         step.schedule,
         _bounded(instants.wall_of(low, step.zone), -spread),
@@ -293,7 +298,7 @@ def _first_between(
 def ends_rightly(
     question: Question, reading: Reading, stop: Moment, dialect: Dialect, way: tuple[str, bool]
 ) -> None:
-    """No match is left out from the start to `stop`, both of which do not count."""
+    """Raise a violation if there is a match strictly between the start and `stop`."""
     if reading.schedule is None:
         return
     verb, upwards = way
@@ -307,7 +312,7 @@ def ends_rightly(
 def _gives_up_rightly(step: _Step, dialect: Dialect) -> None:
     years = min(step.question.options.max_years or dialect.horizon_years, dialect.horizon_years) - 1
     low = high = step.before
-    whole = dialect.ends_with_calendar  # but for a day at either end, where zones differ
+    whole = dialect.ends_with_calendar  # except for one day at each end, where time zones differ
     if step.upwards:
         end = (dialect.last_year, 12, 31) if whole else (min(low.year + years, 9998), 1, 1)
         high = Moment(*end, tzinfo=UTC)
@@ -332,7 +337,8 @@ def _bounded(wall: Moment, by: datetime.timedelta) -> Moment:
 
 
 def _days_by(schedule: Schedule) -> str:
-    """What the days go by: it tells bugs of rules apart from those of numbers."""
+    """Return the part of a crash key that separates bugs in day rules from bugs in plain
+    numbers."""
     rules = sorted({rule[0] for rule in schedule.day_rules | schedule.weekday_rules})
     both = ", of either day field" if schedule.either else ""
     of_rules = f", of a rule {' and '.join(rules)}" if rules else ""
@@ -340,7 +346,7 @@ def _days_by(schedule: Schedule) -> str:
 
 
 def _range_by(schedule: Schedule) -> str:
-    """Ranges that go round have bugs of their own."""
+    """Return the part of a crash key that marks a wrapping range, which has its own bugs."""
     return ", of a range that goes round" if schedule.goes_round else ""
 
 
@@ -350,7 +356,7 @@ def _at_change(
     result: datetime.datetime,
     schedule: Schedule | None = None,
 ) -> str:
-    """Where it happens: bugs at each kind of change, and of each library of zones, are apart."""
+    """Return the part of a crash key that names the kind of clock change and the zone library."""
     if zone is None:
         return ""
     library = type(result.tzinfo).__module__.partition(".")[0]

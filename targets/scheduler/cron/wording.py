@@ -1,4 +1,4 @@
-"""What words for an expression can be asked for: options of cron-descriptor, by their names."""
+"""The options of cron-descriptor, under the names that the package uses."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ LOCALES: Final = (
     *("el_GR", "es_MX", "fa_IR", "fi_FI", "he_IL", "hu_HU", "kk_KZ", "nb_NO", "sk_SK", "sl_SI"),
     *("ta_IN", "th_TH", "pt_BR", "xx_XX"),
 )
-"""Those that are shipped, or were, and one that never was: then English is spoken."""
+"""The locales that any release ships, and one unknown locale that falls back to English."""
 PARTS: Final = (
     *(
         "FULL",
@@ -32,7 +32,7 @@ PARTS: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wording:
-    """How an expression is to be described."""
+    """The options for describing an expression."""
 
     part: str = "FULL"
     locale_code: str = "en_US"
@@ -43,7 +43,7 @@ class Wording:
 
 
 def wordings() -> SearchStrategy[Wording]:
-    """All options, each a draw of its own."""
+    """Return a strategy that draws each option independently."""
     return st.builds(
         Wording,
         part=st.sampled_from((*("FULL",) * 12, *PARTS[1:])),

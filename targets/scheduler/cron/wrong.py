@@ -1,4 +1,4 @@
-"""What is wrong in a field, or looks as if it were: numbers, signs, blanks and digits of others."""
+"""Invalid and suspicious fragments of fields: numbers, symbols, whitespace and non-ASCII digits."""
 
 from __future__ import annotations
 
@@ -62,12 +62,12 @@ WRONG: Final = (
     *("\t", "\n", "\u00a0", "\u3000", "\0", "*\u00a0*", "1\u00a0", "\u00a01", "%s", "{0}", "None"),
     *("60", "61", "24", "32", "13", "8", "100", "1970", "2100", "1969", "9999", "10000", "0-99"),
 )
-"""Parts of an expression that few parsers take, or that they take for different things."""
+"""Fragments that few parsers accept, or that parsers interpret differently."""
 DAMAGES: Final = (
     *("{1}", "{1}", "{0}-{1}", "{1}-{0}", "{0},{1}", "{1},{0}", "{1}/2", "{0}-{1}/2", "{1}-{1}"),
     *("{0}/{1}", "*/{1}", "{1}-{0}/3"),
 )
-"""Where a number that is too big or too small stands."""
+"""Templates for a field in which `{1}` is an out-of-range number and `{0}` a valid one."""
 NO_SIGNS: Final = {
     Field.DAY: (
         "0W",
@@ -83,18 +83,18 @@ NO_SIGNS: Final = {
     ),
     Field.WEEKDAY: (
         *("{0}#6", "{0}#0", "{0}#7", "{0}#6", "8#1", "8L", "L8", "{0}W", "{0}#-1", "{0}#1L"),
-        # Beside a value it is seen, though alone it would never be due.
+        # Alone, such a term is never due and is rejected for that; a valid value exposes it.
         *("{0}#6,{0}", "{0},{0}#0", "{0},{0}#7"),
         *("{0}#{0}#{0}", "{0}#10", "{0}#", "#{0}", "L#{0}", "{0}#x", "{0}L#1", "{0}#0L", "0L0"),
     ),
 }
-"""What looks like a sign of a day field, and is none."""
+"""Invalid terms that resemble the special terms of a day field."""
 GAPS: Final = ("\u00a0", "\n", "\t", "  ", " \t ", "\u3000", "\r\n", "\x0b", "\x1f", ",", "")
-"""What stands instead of a blank."""
+"""Separators that are used in place of a space."""
 
 
 def beyond(field: Field) -> tuple[str, ...]:
-    """Numbers that are just not of a field, and some that are far from it."""
+    """Return numbers just outside the range of a field, and some far outside it."""
     low, high = field.low, field.high
     around = (high + 1, high + 1, high + 2, high + 10, 99, 10 * high, 255, 1000, 10**9)
     below = (low - 1, low - 1) if low else ()

@@ -1,1 +1,1 @@
-"""The check `jobs`: sequences of steps on a scheduler under a virtual clock, beside a model."""
+"""The check `jobs`, a state machine that compares a scheduler on a virtual clock with a model."""

@@ -1,4 +1,4 @@
-"""A disk in memory that keeps what a real one keeps when the process or the machine dies."""
+"""An in-memory disk that simulates what survives a process crash or a power loss."""
 
 from __future__ import annotations
 
@@ -10,17 +10,20 @@ from fuzzfarm.targets.scheduler.reference.errors import Busy
 
 
 class Died(BaseException):
-    """The process is gone; past every `except` of the code under test."""
+    """A simulated process crash.
+
+    It is a BaseException so that the code under test cannot handle it.
+    """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Death:
-    """How it dies: at which step, and what is left.
+    """The plan for a simulated crash: the disk call that it interrupts, and the data that survive.
 
-    A step is one call of the disk. The process dies in the middle of the step: of what it writes
-    there, `part` (of 256) is there. With `power` the whole machine dies: of each file that was
-    written and not synced `part` is there, followed by zeros if `zeros`, and of the renames since
-    the last sync of names the first `renames`.
+    The process crashes during disk call number `step`, after `part`/256 of that call's data has
+    been written. With `power`, the whole machine goes down. Each unsynced file then keeps
+    `part`/256 of its content, padded with zeros if `zeros` is set. Only the first `renames` renames
+    since the last directory sync survive.
     """
 
     step: int
@@ -37,33 +40,33 @@ class _File:
 
 
 class MemoryDisk:
-    """A `Disk` whose steps can be counted, interrupted and made fail."""
+    """A `Disk` whose calls (steps) can be counted, interrupted and made to fail."""
 
     def __init__(self) -> None:
         self._names: dict[str, _File] = {}
         self._renames: list[dict[str, _File]] = []
-        """What names were before each rename since the last sync of names, oldest first."""
+        """The directory as it was before each unsynced rename, oldest first."""
         self._held = False
         self._steps = 0
         self.death: Death | None = None
         self.meanwhile: tuple[int, Callable[[], None]] | None = None
-        """Something else that happens before a step."""
+        """A step number and a function to call just before that step."""
         self.full_at: int | None = None
-        """The step from which on nothing can be written, synced or renamed."""
+        """The first step at which writes, syncs and renames fail because the disk is full."""
 
     def begin(self) -> None:
-        """Count steps from here on; nothing is planned for them."""
+        """Restart the step count and cancel all planned failures and interruptions."""
         self._steps = 0
         self.death = self.meanwhile = self.full_at = None
 
     def read(self, name: str) -> bytes | None:
-        """What the file holds; None: it is not there."""
+        """Return the content of the file, or None if it does not exist."""
         self._step()
         file = self._names.get(name)
         return None if file is None else file.data
 
     def write(self, name: str, data: bytes) -> None:
-        """The file holds this, unless the process dies or the disk is full in the middle of it."""
+        """Replace the file's content. A crash or a full disk may leave the write incomplete."""
         file = self._names.setdefault(name, _File())
         file.data = data[: len(data) * (self.death.part if self.death else 0) // 256]
         self._step()
@@ -71,14 +74,14 @@ class MemoryDisk:
         file.data = data
 
     def sync(self, name: str) -> None:
-        """What was written to the file survives from now on."""
+        """Make the content of the file durable."""
         self._step()
         self._room(name)
         file = self._found(name)
         file.synced = file.data
 
     def rename(self, name: str, to: str) -> None:
-        """The file has another name, and what had that name is gone: all at once."""
+        """Rename a file atomically, replacing any file that has the new name."""
         self._step()
         self._room(to)
         self._renames.append(dict(self._names))
@@ -86,13 +89,13 @@ class MemoryDisk:
         del self._names[name]
 
     def sync_names(self) -> None:
-        """Renames survive from now on."""
+        """Make all earlier renames durable."""
         self._step()
         self._renames.clear()
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
-        """Nobody waits here: Busy if it is held, as whoever holds it is interrupted."""
+        """Hold the lock. Raise Busy at once if it is taken, because its holder is suspended."""
         self._step()
         if self._held:
             raise Busy("the store is held")
@@ -103,12 +106,12 @@ class MemoryDisk:
             self._held = False
 
     def file(self, name: str) -> bytes | None:
-        """What a file holds, without a step."""
+        """Return the content of a file without counting a step."""
         file = self._names.get(name)
         return None if file is None else file.data
 
     def damage(self, name: str, data: bytes | None) -> None:
-        """Something else than we wrote is in the file; None: it is gone."""
+        """Overwrite a file to simulate corruption, or delete it if `data` is None."""
         if data is None:
             self._names.pop(name, None)
         else:
@@ -116,7 +119,7 @@ class MemoryDisk:
         self._renames.clear()
 
     def lose(self, death: Death) -> None:
-        """The machine is dead: only what was synced is sure to be there."""
+        """Simulate a power loss, after which only synced data are certain to remain."""
         if death.renames < len(self._renames):
             self._names = dict(self._renames[death.renames])
         self._renames.clear()
@@ -132,7 +135,7 @@ class MemoryDisk:
         return self._names[name]
 
     def _room(self, name: str) -> None:
-        """Real disks notice late, too: as they sync, or need a larger folder for a name."""
+        """Raise ENOSPC if the disk is full. Real disks may also do so on a sync or a rename."""
         if self.full_at is not None and self._steps > self.full_at:
             raise OSError(28, "No space left on device", name)
 

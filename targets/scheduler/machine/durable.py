@@ -1,4 +1,4 @@
-"""The steps that need a disk: death in any step, damage, a full disk, and two tickers at once."""
+"""The rules that need a disk: crashes, file corruption, a full disk and concurrent schedulers."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class DurableJobs(Jobs):
-    """The machine of a scheduler whose jobs are on a disk."""
+    """The state machine for a scheduler that stores its jobs on disk."""
 
     @property
     def ours(self) -> Ours:
-        """The subject, with its disk."""
+        """The reference scheduler with its disk."""
         assert isinstance(self.system, Ours)
         return self.system
 
     @rule()
     def restart(self) -> None:
-        """What is saved is all that counts."""
+        """Restart the scheduler, so that only the saved state remains."""
         self.last = "restart"
         self.ours.restart()
         self.readable()
 
     @rule(data=st.data(), death=draw.deaths(), ticker=st.integers(0, 1))
     def die(self, data: st.DataObject, death: Death, ticker: int) -> None:
-        """An operation in which the process or the machine dies is done, or it is not."""
+        """Crash the process or machine during an operation, which must be atomic."""
         operation = self.drawn(data, late=True)
         world, expected = self.model.step(self.world, operation, self.ours.now_s())
         self.last = word(operation)
@@ -56,7 +56,7 @@ class DurableJobs(Jobs):
 
     @rule(death=draw.deaths())
     def lose_power(self, death: Death) -> None:
-        """What has been done survives the machine."""
+        """Cut the power. All completed operations must survive."""
         self.last = "a loss of power"
         self.ours.disk.lose(death)
         self.ours.restart()
@@ -64,7 +64,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), death=draw.deaths(), ticker=st.integers(0, 1))
     def do_and_lose_power(self, data: st.DataObject, death: Death, ticker: int) -> None:
-        """What is done stays done, also if the machine dies before anybody has looked."""
+        """Cut the power right after an operation, before any read. The operation must survive."""
         self.do(self.drawn(data, late=True), ticker)
         self.last = f"{self.last} and a loss of power"
         self.ours.disk.lose(death)
@@ -73,7 +73,10 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), copy=st.sampled_from(COPIES), damage=draw.damages(), full=st.booleans())
     def do_and_damage(self, data: st.DataObject, copy: str, damage: Damage, full: bool) -> None:
-        """It stays done if a copy is damaged before anybody has looked, even on a full disk."""
+        """Corrupt one copy of the job file right after an operation, and perhaps fill the disk.
+
+        The operation must survive.
+        """
         self.do(self.drawn(data, late=True), 0)
         held = self.ours.disk.file(copy)
         if held is None:
@@ -87,7 +90,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), step=st.integers(0, 9))
     def look_meanwhile(self, data: st.DataObject, step: int) -> None:
-        """Somebody who reads the jobs in the middle of an operation does not disturb it."""
+        """Read the jobs in the middle of an operation, which must not be affected."""
         operation = self.drawn(data, late=True)
         self.ours.disk.begin()
         self.ours.disk.meanwhile = (step, self.look)
@@ -95,13 +98,13 @@ class DurableJobs(Jobs):
         self.ours.disk.begin()
 
     def look(self) -> None:
-        """Read through the other ticker, or be told to wait."""
+        """Read the jobs through the second scheduler instance, ignoring a Busy error."""
         with contextlib.suppress(Busy):
             self.ours.jobs(1)
 
     @rule(data=st.data(), at=st.integers(0, 9), ticker=st.integers(0, 1))
     def fill(self, data: st.DataObject, at: int, ticker: int) -> None:
-        """An operation for which the disk has no room is not done, and says so."""
+        """Fill the disk during an operation, which must then succeed or fail without any effect."""
         operation = self.drawn(data, late=True)
         world, expected = self.model.step(self.world, operation, self.ours.now_s())
         self.last = word(operation)
@@ -121,7 +124,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), step=st.integers(0, 9))
     def at_once(self, data: st.DataObject, step: int) -> None:
-        """Operations of two tickers at once do what one after the other does, in some order."""
+        """Interleave operations of two instances. The result must match some sequential order."""
         outer, inner = self.drawn(data, late=True), self.drawn(data)
         if data.draw(draw.some((False, True))):
             inner = beside(inner, outer)
@@ -150,7 +153,7 @@ class DurableJobs(Jobs):
     @precondition(lambda self: self.world)
     @rule(copy=st.sampled_from(COPIES), damage=draw.damages(), restarts=st.booleans())
     def damage(self, copy: str, damage: Damage, restarts: bool) -> None:
-        """One damaged copy of the job file costs nothing."""
+        """Corrupt one copy of the job file, which must not lose any job."""
         data = self.ours.disk.file(copy)
         if data is None:
             return
@@ -163,7 +166,7 @@ class DurableJobs(Jobs):
     @precondition(lambda self: self.world)
     @rule(data=st.data(), first=draw.damages(), second=draw.damages(gone=False))
     def damage_all(self, data: st.DataObject, first: Damage, second: Damage) -> None:
-        """With both copies damaged nothing is done, and nothing overwritten."""
+        """Corrupt both copies. The next operation must fail and leave the files untouched."""
         operation = self.drawn(data)
         disk = self.ours.disk
         good = [disk.file(copy) for copy in COPIES]
@@ -185,7 +188,7 @@ class DurableJobs(Jobs):
         self.ours.restart()
 
     def after_death(self, operation: Operation, step: tuple[World, Outcome], before: int) -> None:
-        """Start again, and see whether the operation was done."""
+        """Restart after a crash, and check that the operation took full effect or none."""
         world, expected = step
         self.ours.restart()
         self.last = f"{self.last} with a death in it"
@@ -207,7 +210,7 @@ class DurableJobs(Jobs):
             )
 
     def readable(self) -> None:
-        """What was saved can be read."""
+        """Raise a violation if the saved jobs cannot be read."""
         try:
             self.ours.jobs(0)
         except SchedulerError as error:
@@ -218,7 +221,7 @@ class DurableJobs(Jobs):
     def orders(
         self, outer: Operation, inner: Operation, found: tuple[Outcome, Outcome], waited: bool
     ) -> list[World]:
-        """What either order leads to, where its outcomes are those that were found."""
+        """Return the model state for each order of two operations that explains their outcomes."""
         now_s = self.ours.now_s()
         worlds = []
         world, first = self.model.step(self.world, outer, now_s)

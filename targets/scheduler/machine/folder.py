@@ -1,4 +1,4 @@
-"""The check `folder`: a folder does what the disk in memory does, and its lock keeps others out."""
+"""The check `folder`: a real folder must behave like the in-memory disk and lock exclusively."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Step = tuple[str, str, str, bytes]
-"""What is done, two names, and what is written."""
+"""A disk operation, two file names and the data to write."""
 _NAMES: Final = (*COPIES, COPIES[0] + ".new")
 _DEEDS: Final = ("write", "read", "rename", "sync", "sync names", "lock", "write")
 _LATER_S: Final = 60
-"""Longer than anybody waits for a lock."""
+"""A time in seconds that exceeds the timeout for the lock."""
 _STEPS: Final = st.lists(
     st.tuples(
         st.sampled_from(_DEEDS),
@@ -35,16 +35,17 @@ _STEPS: Final = st.lists(
 
 
 def strategy() -> SearchStrategy[list[Step]]:
-    """Some steps in a row."""
+    """Return a strategy for a sequence of disk operations."""
     return _STEPS
 
 
 def check(steps: list[Step], _subject: Cron) -> None:
-    """Each step gives what it gives in memory; another object sees what the first one did."""
+    """Compare each operation with the in-memory disk, then read the files from a second
+    instance."""
     with tempfile.TemporaryDirectory() as name:
         path = pathlib.Path(name) / "jobs"
         folder, memory = Folder(path), MemoryDisk()
-        # Whoever looks at this clock twice has waited in vain.
+        # This clock passes the lock timeout between two readings, so a lock attempt never waits.
         other = Folder(path, itertools.count(0, _LATER_S).__next__)
         for step in steps:
             found, expected = _done(folder, step), _done(memory, step)
@@ -58,7 +59,7 @@ def check(steps: list[Step], _subject: Cron) -> None:
 
 
 def _done(disk: Disk, step: Step) -> object:
-    """What a step gives, or the name of its error."""
+    """Run one operation and return its result, or a text that names its error."""
     deed, name, to, data = step
     try:
         match deed:
@@ -78,7 +79,7 @@ def _done(disk: Disk, step: Step) -> object:
 
 
 def _keeps_out(folder: Folder, other: Folder, steps: list[Step]) -> None:
-    """One holder at a time; then the lock is free again, also behind an error."""
+    """Check that the lock has one holder at a time and is released even after an exception."""
     for fails in (False, True):
         try:
             with folder.locked():

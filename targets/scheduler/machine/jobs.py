@@ -1,4 +1,4 @@
-"""The check `jobs`: whatever is done to a scheduler, each match fires exactly once."""
+"""The check `jobs`: each match must fire exactly once under any sequence of operations."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fuzzfarm.targets.scheduler.machine.subjects import Named, make_for
 
 
 def machine(subject: Named) -> type[RuleBasedStateMachine]:
-    """The state machine for a subject of the target, by its name."""
+    """Return the state machine class for the subject."""
     made = make_for(subject)
     base = DurableJobs if made.durable else Jobs
     return type("JobsOf" + made.name.title(), (base,), {"model": made.model, "make": made.make})

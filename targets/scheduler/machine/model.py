@@ -1,4 +1,5 @@
-"""What a scheduler must do, as a function from jobs and an operation to jobs and an outcome."""
+"""The model of a scheduler: a pure function from jobs and an operation to new jobs and an
+outcome."""
 
 from __future__ import annotations
 
@@ -29,7 +30,7 @@ from fuzzfarm.targets.scheduler.machine.timetable import Timetable
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Known:
-    """One job of the model."""
+    """The state of one job in the model."""
 
     timetable: Timetable
     options: Options = DEFAULTS
@@ -45,20 +46,23 @@ Step = tuple[World, Outcome]
 
 
 class Model:
-    """The rules of the reference, written a second time: see its `scheduler.py`."""
+    """An independent implementation of the rules that `reference/scheduler.py` documents."""
 
     tickers = 2
-    """So many tickers share the jobs."""
+    """The number of scheduler instances (tickers) that share the jobs."""
     longest_jump_s = 2 * 366 * 24 * 3600
     zones = True
-    """Jobs may be in other zones than UTC."""
+    """Whether jobs may use time zones other than UTC."""
     special = False
-    """Jobs have options."""
+    """Whether jobs have options, such as coalescing and a grace time."""
     repeats = False
-    """After it was updated or resumed, a job may run again for a slot it has run for."""
+    """Whether a job that is updated or resumed may fire again for a time it has already run for."""
 
     def step(self, world: World, operation: Operation, now_s: int) -> Step:
-        """The jobs after an operation, and what comes of it. No jobs change on an error."""
+        """Return the jobs after an operation, and its outcome.
+
+        An error leaves the jobs unchanged.
+        """
         if isinstance(operation, Tick):
             return self.tick(world, now_s)
         if isinstance(operation, Finish):
@@ -80,7 +84,7 @@ class Model:
         return {**world, name: self.changed(world[name], operation, now_s)}, Outcome()
 
     def changed(self, job: Known, operation: Pause | Resume | Update | Modify, now_s: int) -> Known:
-        """A job after an operation on it."""
+        """Return the job as it is after the operation."""
         match operation:
             case Pause():
                 return dataclasses.replace(job, enabled=False, next_s=None)
@@ -95,12 +99,13 @@ class Model:
                 return dataclasses.replace(job, options=options)
 
     def started(self, job: Known, now_s: int) -> Known:
-        """A job with its next run; it never again runs for what it has run for."""
+        """Return the job with its next run set to the first match after both now and its last
+        run."""
         base_s = now_s if job.last_s is None else max(now_s, job.last_s)
         return dataclasses.replace(job, next_s=job.timetable.after(base_s))
 
     def tick(self, world: World, now_s: int) -> Step:
-        """Each job that is due fires once, for the oldest slot."""
+        """Fire each job that is due once, for its oldest pending time."""
         after = dict(world)
         fired = []
         for name, job in world.items():
@@ -111,7 +116,7 @@ class Model:
         return after, Outcome(fired=tuple(sorted(fired)))
 
     def views(self, world: World) -> dict[str, View]:
-        """What a scheduler shows."""
+        """Return the job states that the scheduler is expected to report."""
         return {
             name: View(job.enabled, job.next_s, job.last_s, job.runs, job.timetable.told)
             for name, job in world.items()

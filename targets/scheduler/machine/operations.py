@@ -1,4 +1,8 @@
-"""What can be asked of a scheduler, what comes of it, and what a scheduler shows, as data."""
+"""Data classes for the operations on a scheduler, their outcomes and the reported job states.
+
+A slot is a time at which a job is scheduled. A ticker is one scheduler instance; several tickers
+may share the same jobs.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +15,19 @@ from fuzzfarm.targets.scheduler.machine.timetable import Timetable
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Options:
-    """How a job deals with what it missed; a subject whose rules are fixed passes over them."""
+    """The handling of a job's missed and overlapping runs.
+
+    A subject with fixed rules ignores it.
+    """
 
     coalesce: bool = True
-    """Of several missed slots only the last runs."""
+    """Whether only the last of several missed slots runs."""
     grace_s: int | None = None
-    """A slot that is later than this is missed; None: none is."""
+    """The seconds by which a run may be late before it counts as missed, or None for no limit."""
     instances: int = 1
-    """So many runs of the job at the same time."""
+    """The number of runs of the job that may be active at once."""
     slow: bool = False
-    """A run lasts until it is told to end."""
+    """Whether a run stays active until a `Finish` operation."""
 
 
 DEFAULTS: Final = Options()
@@ -28,7 +35,7 @@ DEFAULTS: Final = Options()
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Add:
-    """A new job."""
+    """The operation that adds a job."""
 
     name: str
     timetable: Timetable
@@ -37,7 +44,7 @@ class Add:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class AddText:
-    """A new job whose expression is none, or whose zone."""
+    """An attempt to add a job with an invalid expression or time zone."""
 
     name: str
     text: str
@@ -46,7 +53,7 @@ class AddText:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class UpdateText:
-    """As `AddText`, for a job that is there."""
+    """An attempt to update a job with an invalid expression or time zone."""
 
     name: str
     text: str
@@ -55,28 +62,28 @@ class UpdateText:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pause:
-    """It does not fire."""
+    """The operation that pauses a job."""
 
     name: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Resume:
-    """It fires again."""
+    """The operation that resumes a paused job."""
 
     name: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Remove:
-    """It is gone."""
+    """The operation that removes a job."""
 
     name: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Update:
-    """It fires at other times."""
+    """The operation that changes the schedule of a job."""
 
     name: str
     timetable: Timetable
@@ -84,7 +91,7 @@ class Update:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Modify:
-    """It has other options."""
+    """The operation that changes the options of a job."""
 
     name: str
     options: Options
@@ -92,17 +99,17 @@ class Modify:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Finish:
-    """The runs of slow jobs end."""
+    """The operation that ends the active runs of slow jobs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Carry:
-    """All jobs are written to a file, removed, and read from it."""
+    """The operation that exports all jobs to a file, removes them and imports them again."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tick:
-    """Whatever is due fires."""
+    """The operation that fires all jobs that are due."""
 
 
 Operation = (
@@ -112,12 +119,12 @@ _TEXTS: Final = {AddText: "add", UpdateText: "update"}
 
 
 def word(operation: Operation) -> str:
-    """What an operation is called in the name of a crash."""
+    """Return the name of an operation as it appears in crash keys."""
     return _TEXTS.get(type(operation), type(operation).__name__.lower())
 
 
 def beside(operation: Operation, other: Operation) -> Operation:
-    """The operation, on the job that the other one is about, if both are about one."""
+    """Return `operation` redirected to the job of `other`, if both operations apply to a job."""
     if isinstance(operation, Finish | Carry | Tick) or isinstance(other, Finish | Carry | Tick):
         return operation
     return dataclasses.replace(operation, name=other.name)
@@ -125,7 +132,8 @@ def beside(operation: Operation, other: Operation) -> Operation:
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
 class Fired:
-    """A slot of a job came: it `ran`, was `missed`, or `skipped` as too many runs were going on."""
+    """The result of one slot of a job: `ran`, `missed`, or `skipped` if too many runs were
+    active."""
 
     slot_s: int
     name: str
@@ -134,7 +142,10 @@ class Fired:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """The documented error, one of `conflict unknown refused busy full corrupt`, or what fired."""
+    """The result of an operation: a documented error, or the jobs that fired.
+
+    The errors are `conflict`, `unknown`, `refused`, `busy`, `full` and `corrupt`.
+    """
 
     error: str = ""
     fired: tuple[Fired, ...] = ()
@@ -142,33 +153,33 @@ class Outcome:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class View:
-    """What a scheduler shows of a job; None where it does not say."""
+    """The state of a job as a scheduler reports it. Fields that it does not report are None."""
 
     enabled: bool
     next_s: int | None
     last_s: int | None = None
     runs: int | None = None
     text: str | None = None
-    """The expression, and the zone."""
+    """The cron expression and the time zone."""
 
 
 class System(Protocol):
-    """A scheduler under a clock of its own; what it does not document escapes from its calls."""
+    """A scheduler on a virtual clock. Undocumented exceptions propagate from its methods."""
 
     def move(self, seconds: int) -> None:
-        """The clock goes forward, or back."""
+        """Move the clock forward, or back if `seconds` is negative."""
 
     def now_s(self) -> int:
-        """What the clock says."""
+        """Return the time of the clock in seconds since 1970."""
 
     def do(self, operation: Operation, ticker: int = 0) -> Outcome:
-        """One operation through one of its tickers."""
+        """Run one operation on the given scheduler instance and return its outcome."""
 
     def jobs(self, ticker: int = 0) -> Mapping[str, View]:
-        """All jobs by name."""
+        """Return the state of all jobs by name."""
 
     def restart(self) -> None:
-        """It stops, and starts again with what it has saved."""
+        """Stop the scheduler and start it again from its saved state."""
 
     def close(self) -> None:
-        """It is not needed any more."""
+        """Release the scheduler's resources."""

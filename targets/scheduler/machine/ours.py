@@ -1,4 +1,4 @@
-"""The reference scheduler as the machine drives it: two tickers over a disk in memory."""
+"""Adapts the reference scheduler to the state machine, as two instances on one in-memory disk."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ _ERRORS: Final = {
 
 
 class Ours:
-    """A `System` whose disk can die, fill up and be damaged. `fired` are all firings there were."""
+    """A `System` whose disk can crash, fill up and be corrupted.
+
+    `fired` lists every firing so far.
+    """
 
     def __init__(self, start_s: int) -> None:
         self.disk = MemoryDisk()
@@ -53,15 +56,15 @@ class Ours:
         self.restart()
 
     def move(self, seconds: int) -> None:
-        """The clock goes forward, or back."""
+        """Move the clock forward, or back if `seconds` is negative."""
         self._clock.move(seconds)
 
     def now_s(self) -> int:
-        """What the clock says."""
+        """Return the time of the clock in seconds since 1970."""
         return self._clock()
 
     def do(self, operation: Operation, ticker: int = 0) -> Outcome:
-        """One operation through one of its tickers."""
+        """Run one operation on the given scheduler instance and return its outcome."""
         scheduler = self._tickers[ticker]
         try:
             match operation:
@@ -94,7 +97,7 @@ class Ours:
         return Outcome()
 
     def jobs(self, ticker: int = 0) -> Mapping[str, View]:
-        """All jobs by name."""
+        """Return the state of all jobs by name."""
         jobs = self._tickers[ticker].jobs()
         return {
             name: View(job.enabled, job.next_s, job.last_s, job.runs, f"{job.text} in {job.zone}")
@@ -102,14 +105,14 @@ class Ours:
         }
 
     def restart(self) -> None:
-        """New schedulers over the same disk."""
+        """Create new scheduler instances on the same disk."""
         self.disk.begin()
         self._tickers = [
             Scheduler(self.disk, self._clock, self._note, self._faulty) for _ in range(TICKERS)
         ]
 
     def close(self) -> None:
-        """Nothing is held."""
+        """Do nothing, because there are no resources to release."""
 
     def _note(self, firing: Firing) -> None:
         self.fired.append(Fired(firing.slot_s, firing.name))

@@ -1,6 +1,6 @@
-"""The steps that any scheduler can be taken through, beside a model.
+"""The state machine rules that apply to every scheduler.
 
-Errors, firings and what the subject shows of its jobs must be those of the model.
+The subject's errors, firings and reported job states must equal those of the model.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ from fuzzfarm.targets.scheduler.machine.timetable import Timetable
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNSAID: Final = ("text", "last_s", "runs")
-"""A subject may say nothing of these."""
+"""The fields of a job that a subject need not report."""
 
 
 class Jobs(RuleBasedStateMachine):
-    """Operations, and a clock that goes forward and back."""
+    """A state machine that operates on jobs and moves the clock forward and back."""
 
     model: ClassVar[Model]
     make: ClassVar[object]
@@ -42,59 +42,59 @@ class Jobs(RuleBasedStateMachine):
         self.world: World = {}
         self.system: System | None = None
         self.ran: set[tuple[str, int]] = set()
-        """Slots that a job of this name has run for, since it was added."""
+        """The job names and slots that have fired since each job was added."""
         self.last = "start"
 
     def teardown(self) -> None:
-        """Let go of the subject."""
+        """Close the subject."""
         if self.system is not None:
             self.system.close()
 
     @initialize(start_s=draw.starts())
     def start(self, start_s: int) -> None:
-        """A scheduler without jobs."""
+        """Start a scheduler without jobs."""
         self.system = type(self).make(start_s)  # type: ignore[operator]  # set by `machine`
 
     @property
     def subject(self) -> System:
-        """The scheduler, once it has started."""
+        """The scheduler under test, which must have been started."""
         assert self.system is not None
         return self.system
 
     @rule(data=st.data(), ticker=st.integers(0, 1))
     def operate(self, data: st.DataObject, ticker: int) -> None:
-        """One operation through one of the tickers."""
+        """Run one operation on one of the scheduler instances."""
         self.do(self.drawn(data), ticker % self.model.tickers)
 
     @precondition(lambda self: self.model.special)
     @rule(data=st.data())
     def operate_specially(self, data: st.DataObject) -> None:
-        """An operation that only schedulers with options have."""
+        """Run an operation that applies only to schedulers with job options."""
         self.do(data.draw(draw.special_operations()), 0)
 
     @precondition(lambda self: not self.model.special)
     @rule(operation=draw.refusals())
     def refuse(self, operation: Operation) -> None:
-        """An expression that is none leaves no job behind."""
+        """Submit an invalid expression or time zone, which must not add or change a job."""
         self.do(operation, 0)
 
     @rule(data=st.data())
     def wait(self, data: st.DataObject) -> None:
-        """The clock goes forward, and the scheduler ticks, one ticker after the other."""
+        """Move the clock forward, then tick each scheduler instance in turn."""
         self.subject.move(data.draw(draw.jumps(self.model.longest_jump_s)))
         for ticker in range(self.model.tickers):
             self.do(Tick(), ticker)
 
     @rule(seconds=draw.jumps(86_400))
     def jump_back(self, seconds: int) -> None:
-        """The clock is set back."""
+        """Set the clock back and tick."""
         self.subject.move(-seconds)
         self.do(Tick(), 0)
 
     @precondition(lambda self: self.world)
     @rule(data=st.data(), back_s=st.just(0) | draw.jumps(7200))
     def change(self, data: st.DataObject, back_s: int) -> None:
-        """A job is changed, maybe one that is paused, maybe just after the clock was set back."""
+        """Update a job, preferably a paused one, perhaps just after setting the clock back."""
         paused = [name for name, job in self.world.items() if not job.enabled]
         name = data.draw(draw.some(tuple(sorted(paused or self.world))))
         self.subject.move(-back_s)
@@ -105,21 +105,21 @@ class Jobs(RuleBasedStateMachine):
     @precondition(lambda self: any(job.next_s is not None for job in self.world.values()))
     @rule(data=st.data(), late_s=st.sampled_from((-1, 0, 0, 1, 59)))
     def meet(self, data: st.DataObject, late_s: int) -> None:
-        """The clock goes to the moment at which a job is due, or beside it."""
+        """Move the clock to, or close to, the time at which a job is due, and tick."""
         self.approach(data, late_s)
         self.do(Tick(), 0)
 
     @precondition(lambda self: any(job.next_s is not None for job in self.world.values()))
     @rule(data=st.data(), late_s=st.sampled_from((0, 0, 60, 3600)))
     def overtake(self, data: st.DataObject, late_s: int) -> None:
-        """Something is done to jobs when one of them is due, before anybody ticks."""
+        """Run an operation after a job has become due but before the next tick."""
         self.approach(data, late_s)
         self.do(self.drawn(data), 0)
         self.do(Tick(), 0)
 
     @invariant()
     def shows_its_jobs(self) -> None:
-        """Each ticker shows what the model has."""
+        """Check that each scheduler instance reports the same jobs as the model."""
         if self.system is not None:
             for ticker in range(self.model.tickers):
                 self.compare_jobs(self.model.views(self.world), self.system.jobs(ticker))
@@ -127,7 +127,7 @@ class Jobs(RuleBasedStateMachine):
     @precondition(lambda self: self.model.zones)
     @rule(name=st.sampled_from(draw.NAMES), night=draw.nights())
     def sleep(self, name: str, night: tuple[int, Timetable]) -> None:
-        """A job in the night in which the clock of its zone is set, and that night."""
+        """Schedule a job in the night of a clock change in its zone, and run to its due time."""
         moment_s, timetable = night
         self.subject.move(moment_s - self.subject.now_s())
         self.do(Update(name, timetable) if name in self.world else Add(name, timetable), 0)
@@ -135,8 +135,10 @@ class Jobs(RuleBasedStateMachine):
         self.do(Tick(), 0)
 
     def approach(self, data: st.DataObject | None, late_s: int) -> None:
-        """The clock goes forward to so many seconds after a job is due: one that is drawn, or
-        the next."""
+        """Move the clock forward to `late_s` seconds after a job is due.
+
+        The job is drawn from `data`. Without `data`, it is the job that is due next.
+        """
         dues = {job.next_s for job in self.world.values() if job.next_s is not None}
         now_s = self.subject.now_s()
         near = sorted(due for due in dues if 0 <= due - now_s < self.model.longest_jump_s)
@@ -145,14 +147,17 @@ class Jobs(RuleBasedStateMachine):
             self.subject.move(max(due_s + late_s - now_s, 0))
 
     def drawn(self, data: st.DataObject, *, late: bool = False) -> Operation:
-        """An operation that makes sense now, or almost; `late`: maybe a tick, when a job is due."""
+        """Draw an operation that is usually valid for the current jobs.
+
+        With `late`, the clock may instead be moved to a due time, and the operation is a tick.
+        """
         if late and self.world and data.draw(draw.some((False, True))):
             self.approach(data, 0)
             return Tick()
         return data.draw(draw.operations(tuple(sorted(self.world)), zones=self.model.zones))
 
     def do(self, operation: Operation, ticker: int) -> None:
-        """One operation on subject and model."""
+        """Run one operation on both the subject and the model, and compare the outcomes."""
         world, expected = self.model.step(self.world, operation, self.subject.now_s())
         self.last = word(operation)
         found = self.subject.do(operation, ticker)
@@ -161,7 +166,7 @@ class Jobs(RuleBasedStateMachine):
         self.world = world
 
     def note(self, operation: Operation, fired: tuple[Fired, ...]) -> None:
-        """Remember which slots have fired; a new or changed job begins anew where it may."""
+        """Record the slots that fired. Forget a job's slots when the model lets it repeat them."""
         anew = ("add",) if not self.model.repeats else ("add", "update", "resume")
         if word(operation) in anew:
             name = getattr(operation, "name", "")
@@ -169,7 +174,7 @@ class Jobs(RuleBasedStateMachine):
         self.ran.update((run.name, run.slot_s) for run in fired)
 
     def compare_outcomes(self, expected: Outcome, found: Outcome) -> None:
-        """The error, then the firings."""
+        """Raise a violation if the error or the firings differ from those of the model."""
         if found.error != expected.error:
             raise Violation(
                 f"jobs: {self.last}: {found.error or 'done'} instead of {expected.error or 'done'}",
@@ -180,7 +185,7 @@ class Jobs(RuleBasedStateMachine):
             raise Violation(f"jobs: {wrong}", f"{found.fired} instead of {expected.fired}")
 
     def wrong_firing(self, expected: tuple[Fired, ...], found: tuple[Fired, ...]) -> str:
-        """What is wrong with the firings, in words; empty: nothing is."""
+        """Describe how the firings differ from the expected ones, or return an empty string."""
         if found == expected:
             return ""
         ran = [(run.name, run.slot_s) for run in found if run.what == "ran"]
@@ -202,7 +207,7 @@ class Jobs(RuleBasedStateMachine):
         return "a job fires for another slot, or otherwise"
 
     def compare_jobs(self, expected: Mapping[str, View], found: Mapping[str, View]) -> None:
-        """Names, then what is shown of each."""
+        """Raise a violation if the job names or any reported field differ from the model."""
         where = f"jobs: after {self.last}"
         if set(found) - set(expected):
             raise Violation(f"{where}: a job too many", f"{sorted(found)}: {self.told()}")
@@ -218,6 +223,6 @@ class Jobs(RuleBasedStateMachine):
                     )
 
     def told(self) -> str:
-        """The moment, and the jobs, for the details of a crash."""
+        """Return the current time and jobs as text for the details of a violation."""
         jobs = [f"{name}: {job.timetable.told}" for name, job in self.world.items()]
         return f"at {self.subject.now_s()} with {jobs}"

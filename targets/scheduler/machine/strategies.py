@@ -1,4 +1,4 @@
-"""What the machine draws: instants worth looking at, jobs, operations, deaths and damage."""
+"""Strategies for the state machine: start times, jobs, operations, crashes and file corruption."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from fuzzfarm.targets.scheduler.machine.timetable import Part, Timetable
 
 Draw = st.DrawFn
 Damage = tuple[str, int]
-"""How a file is damaged, and where in it (of 256)."""
+"""The kind of file corruption, and its position in 256ths of the file's length."""
 
 NAMES: Final = ("a", "b", "c")
 ZONES: Final = (
@@ -44,7 +44,7 @@ _CHANGES: Final = (
     *("2024-04-30T23:59", "2024-07-15T12:00", "2096-02-28T23:58", "2099-12-31T23:59"),
     *("2100-02-28T22:30", "2100-02-28T23:59"),
 )
-"""Instants in UTC: changes of clocks in the zones above, ends of months and years."""
+"""UTC times of clock changes in the zones above, and ends of months and years."""
 _NIGHTS: Final = (
     *(("Europe/Berlin", "2024-03-31T01:00"), ("Europe/Berlin", "2024-10-27T01:00")),
     *(("America/New_York", "2024-03-10T07:00"), ("America/New_York", "2024-11-03T06:00")),
@@ -60,7 +60,7 @@ _BAD_TEXTS: Final = (
 _BAD_ZONES: Final = ("Nowhere/City", "", "/etc/localtime", "../UTC", "Europe/Berlin\0", "utc+1")
 _KINDS: Final = ("add", "tick", "tick", "update", "pause", "resume", "remove")
 _EARLY: Final = Part("0-4", frozenset(range(5)))
-"""Hours in which clocks are set."""
+"""The hours in which clocks usually change."""
 _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 _FIELDS: Final = {
     "minutes": (0, 59),
@@ -73,20 +73,20 @@ _FIELDS: Final = {
 
 @functools.cache
 def starts() -> st.SearchStrategy[int]:
-    """Seconds since 1970, near instants worth looking at."""
+    """Return a strategy for timestamps near clock changes and the ends of months and years."""
     around = st.integers(-4 * 3600, 4 * 3600) | st.integers(-90, 90)
     return st.builds(lambda instant, by: instant + by, st.sampled_from(_instants()), around)
 
 
 @functools.cache
 def zone_changing_near(moment_s: int) -> str:
-    """The zone whose clock is set next to this instant."""
+    """Return the name of the zone whose clock change is nearest to this timestamp."""
     return min(_NIGHTS, key=lambda night: abs(_seconds(night[1]) - moment_s))[0]
 
 
 @functools.cache
 def jumps(longest_s: int) -> st.SearchStrategy[int]:
-    """Seconds that a clock goes forward."""
+    """Return a strategy for the number of seconds by which the clock jumps."""
     sizes = [1, 59, 60, 3600, 86_400, 31 * 86_400, longest_s]
     return st.one_of(
         *(st.integers(0, size) for size in sizes if size <= longest_s),
@@ -96,19 +96,22 @@ def jumps(longest_s: int) -> st.SearchStrategy[int]:
 
 @functools.cache
 def timetables(*, zones: bool) -> st.SearchStrategy[Timetable]:
-    """Jobs from every minute to once in years; those in zones are due within days."""
+    """Return a strategy for schedules that match from every minute to once in several years.
+
+    Schedules outside UTC are always due within days.
+    """
     return _timetables(zones)
 
 
 @functools.cache
 def timetables_or_none(*, zones: bool) -> st.SearchStrategy[Timetable | None]:
-    """A timetable, or None for the one that is there."""
+    """Return a strategy for a new schedule, or None to keep the existing expression."""
     return timetables(zones=zones) | st.none()
 
 
 @functools.lru_cache(maxsize=64)
 def elsewhere(timetable: Timetable, *, zones: bool) -> st.SearchStrategy[Timetable]:
-    """The same expression, maybe in another zone if it is due within days."""
+    """Return a strategy for the same expression, possibly in another zone if it is due often."""
     often = timetable.days.whole and timetable.months.whole
     places = (*(timetable.zone,) * len(ZONES), *(ZONES if zones and often else ()))
     return st.sampled_from(places).map(lambda zone: dataclasses.replace(timetable, zone=zone))
@@ -135,7 +138,7 @@ def _timetables(draw: Draw, zones: bool) -> Timetable:
 
 @functools.lru_cache(maxsize=1024)
 def some(items: tuple[Any, ...]) -> st.SearchStrategy[Any]:
-    """One of these."""
+    """Return a cached strategy that samples from `items`."""
     return st.sampled_from(items)
 
 
@@ -156,7 +159,7 @@ def _named_or_whole() -> st.SearchStrategy[Part]:
 
 @functools.lru_cache(maxsize=64)
 def operations(known: tuple[str, ...], *, zones: bool) -> st.SearchStrategy[Operation]:
-    """One operation, mostly on a job that is there, or a new one where there is room for it."""
+    """Return a strategy for an operation, mostly on an existing job or to add an unused name."""
     return _operations(known, zones)
 
 
@@ -183,7 +186,7 @@ def _operations(draw: Draw, known: tuple[str, ...], zones: bool) -> Operation:
 
 @functools.cache
 def nights() -> st.SearchStrategy[tuple[int, Timetable]]:
-    """A moment a few hours before a zone's clock is set, and a job at such a time of day."""
+    """Return a strategy for a time shortly before a clock change and a job due that night."""
     return _nights()
 
 
@@ -200,7 +203,7 @@ def _nights(draw: Draw) -> tuple[int, Timetable]:
 
 @functools.cache
 def additions(*, zones: bool) -> st.SearchStrategy[Operation]:
-    """A job, now and then with options."""
+    """Return a strategy for adding a job, sometimes with options."""
     return st.builds(
         Add, st.sampled_from(NAMES), timetables(zones=zones), st.just(Options()) | options()
     )
@@ -208,7 +211,7 @@ def additions(*, zones: bool) -> st.SearchStrategy[Operation]:
 
 @functools.cache
 def options() -> st.SearchStrategy[Options]:
-    """How a job deals with what it missed."""
+    """Return a strategy for the options of a job."""
     return st.builds(
         Options,
         st.booleans(),
@@ -220,14 +223,14 @@ def options() -> st.SearchStrategy[Options]:
 
 @functools.cache
 def special_operations() -> st.SearchStrategy[Operation]:
-    """Operations on jobs with options."""
+    """Return a strategy for the operations that only schedulers with job options support."""
     modify = st.builds(Modify, st.sampled_from(NAMES), options())
     return st.one_of(st.just(Finish()), modify, additions(zones=False), st.just(Carry()))
 
 
 @functools.cache
 def refusals() -> st.SearchStrategy[Operation]:
-    """Expressions that every scheduler must refuse."""
+    """Return a strategy for operations with an expression or zone that must be rejected."""
     bad = st.one_of(
         st.tuples(some(_BAD_TEXTS), some(("UTC", "UTC", "Europe/Berlin"))),
         st.tuples(st.just("* * * * *"), some(_BAD_ZONES)),
@@ -238,7 +241,7 @@ def refusals() -> st.SearchStrategy[Operation]:
 
 @functools.cache
 def deaths() -> st.SearchStrategy[Death]:
-    """Where and how a process, or its machine, dies."""
+    """Return a strategy for a simulated process crash or power loss."""
     return st.builds(
         Death,
         st.integers(0, 10),
@@ -251,13 +254,14 @@ def deaths() -> st.SearchStrategy[Death]:
 
 @functools.cache
 def damages(*, gone: bool = True) -> st.SearchStrategy[Damage]:
-    """What happens to a file; `gone`: it may be gone."""
+    """Return a strategy for file corruption, which includes deletion if `gone` is set."""
     ways = ("gone", "empty", "cut", "flipped", "zeros", "other")
     return st.tuples(st.sampled_from(ways if gone else ways[1:]), st.integers(0, 255))
 
 
 def damaged(data: bytes, damage: Damage) -> bytes | None:
-    """A file after damage; never as it was."""
+    """Return the corrupted content, which always differs from `data`, or None for a deleted
+    file."""
     way, place = damage
     at = len(data) * place // 256
     match way:
@@ -280,7 +284,7 @@ def _instants() -> list[int]:
 
 
 def _seconds(text: str) -> int:
-    """An instant in UTC as seconds since 1970."""
+    """Convert an ISO time in UTC to seconds since 1970."""
     return int(datetime.datetime.fromisoformat(text).replace(tzinfo=datetime.UTC).timestamp())
 
 
@@ -327,14 +331,14 @@ def _range(one: int, other: int, step: int) -> Part:
 
 @functools.cache
 def _named_weekdays() -> st.SearchStrategy[Part]:
-    """By name, as schedulers count them from different days."""
+    """Return a strategy for weekdays by name, because schedulers number them differently."""
     return _values("weekdays").map(
         lambda values: Part(",".join(_WEEKDAYS[value] for value in values), frozenset(values))
     )
 
 
 def _possible(months: Part, days: Part) -> Part:
-    """These months if one of them has one of the days, else all."""
+    """Return `months` if one of them contains one of `days`, and all months otherwise."""
     lengths = {2: 29, 4: 30, 6: 30, 9: 30, 11: 30}
     if all(min(days.values) > lengths.get(month, 31) for month in months.values):
         return _whole("months")

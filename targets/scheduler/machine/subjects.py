@@ -1,4 +1,4 @@
-"""Which subjects of the target the machine can drive, by their names, and by which rules."""
+"""The subjects that the state machine can drive, each with its scheduler adapter and model."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.scheduler.machine.ours import Ours
 
 
 class Named(Protocol):
-    """A subject of the target: its name says which scheduler is meant."""
+    """A subject of the target, whose name selects the scheduler."""
 
     @property
     def name(self) -> str:
@@ -21,14 +21,14 @@ class Named(Protocol):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Made:
-    """How to make the scheduler of a subject, and what holds of it."""
+    """The factory and the model for one subject's scheduler."""
 
     name: str
     make: Callable[[int], System]
-    """Gets the time at which its clock starts."""
+    """The function that creates the scheduler, given the start time of its clock."""
     model: Model
     durable: bool
-    """Its jobs are on a disk that can be damaged, and survive."""
+    """Whether the jobs are stored on a disk and must survive crashes and corruption."""
 
 
 def _reference() -> Made:
@@ -49,5 +49,5 @@ SUBJECTS: Final = tuple(_MAKERS)
 
 
 def make_for(subject: Named) -> Made:
-    """The scheduler of a subject; LookupError if it has none."""
+    """Return the factory and model for a subject. Raise LookupError if it has no scheduler."""
     return _MAKERS[subject.name]()

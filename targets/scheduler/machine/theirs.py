@@ -1,7 +1,8 @@
-"""APScheduler 3 as the machine drives it: its jobs in memory, under a clock that we set.
+"""Adapts APScheduler 3 to the state machine, with an in-memory job store and a virtual clock.
 
-What it documents otherwise than the reference is in `ApsModel`: all missed slots run unless jobs
-`coalesce`, slots later than the grace time are missed, so many runs of a job go on at a time.
+`ApsModel` holds the documented differences from the reference scheduler. All missed slots run
+unless the job sets `coalesce`, slots older than the grace time are missed, and the number of
+concurrent runs of a job is limited.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 
 
 class ApsModel(Model):
-    """The rules that its user guide and its docstrings state."""
+    """The model of the rules in APScheduler's user guide and docstrings."""
 
     tickers = 1
     longest_jump_s = 6 * 3600
@@ -52,12 +53,12 @@ class ApsModel(Model):
     special = True
 
     def started(self, job: Known, now_s: int) -> Known:
-        """The next run is the first match from now on, now included; pauses end."""
+        """Return the job unpaused, with its next run at the first match at or after now."""
         next_s = job.timetable.after(now_s - 1, either=False)
         return dataclasses.replace(job, next_s=next_s, enabled=True)
 
     def changed(self, job: Known, operation: Pause | Resume | Update | Modify, now_s: int) -> Known:
-        """A job that is rescheduled runs again, and one that is resumed begins anew."""
+        """Return the job after the operation. Rescheduling or resuming restarts it from now."""
         match operation:
             case Resume():
                 return self.started(job, now_s)
@@ -67,7 +68,7 @@ class ApsModel(Model):
                 return super().changed(job, operation, now_s)
 
     def tick(self, world: World, now_s: int) -> Step:
-        """Each slot that is due comes, in the order of jobs that are due first."""
+        """Process every slot that is due, and return the results sorted by time."""
         after = dict(world)
         fired: list[Fired] = []
         for name, job in world.items():
@@ -85,12 +86,15 @@ class ApsModel(Model):
         return after, Outcome(fired=tuple(sorted(fired)))
 
     def views(self, world: World) -> dict[str, View]:
-        """It shows when a job is due, and by that whether it is paused."""
+        """Return the expected job states.
+
+        APScheduler reports only the next run, or none if paused.
+        """
         return {name: View(job.enabled, job.next_s) for name, job in world.items()}
 
 
 def _came(name: str, job: Known, slots: list[int], now_s: int) -> list[Fired]:
-    """What becomes of the slots of one job."""
+    """Return whether each due slot of a job runs, is missed or is skipped."""
     chosen = slots[-1:] if job.options.coalesce else slots
     if job.running >= job.options.instances:
         return [Fired(slot_s, name, "skipped") for slot_s in chosen]
@@ -102,13 +106,13 @@ def _came(name: str, job: Known, slots: list[int], now_s: int) -> list[Fired]:
 
 
 class Theirs:
-    """A `System` over a scheduler that never starts a thread."""
+    """A `System` that wraps an APScheduler scheduler without a background thread."""
 
     def __init__(self, start_s: int) -> None:
         from apscheduler.schedulers import base
         from apscheduler.triggers.cron import CronTrigger
 
-        # Its warnings about missed slots are what we provoke.
+        # Silence the warnings about missed runs, which this check provokes on purpose.
         logging.getLogger("apscheduler").addHandler(logging.NullHandler())
         self._now_s = start_s
         self._trigger = CronTrigger
@@ -116,10 +120,10 @@ class Theirs:
         self._slow: set[str] = set()
         self._restore = _set_clock(self._moment)
         self._executor = _executor(self)
-        # Its clock is set one day, though the jobs are in UTC.
+        # The scheduler's own zone has a clock change near the start, although the jobs use UTC.
         library = "zoneinfo" if release_of("apscheduler") >= (3, 11) else "pytz"
         zone = zones.zone_in(library, zone_changing_near(start_s))
-        # Three methods are its thread; without them somebody else says when it looks for jobs.
+        # These methods would control the thread. Here the state machine triggers each tick.
         quiet = {"shutdown": _nothing, "wakeup": _nothing}
         self._scheduler = type("Quiet", (base.BaseScheduler,), quiet)(timezone=zone)
         self._scheduler.add_executor(self._executor, "default")
@@ -127,15 +131,15 @@ class Theirs:
         self._scheduler.start()
 
     def move(self, seconds: int) -> None:
-        """The clock goes forward, or back."""
+        """Move the clock forward, or back if `seconds` is negative."""
         self._now_s += seconds
 
     def now_s(self) -> int:
-        """What the clock says."""
+        """Return the time of the clock in seconds since 1970."""
         return self._now_s
 
-    def do(self, operation: Operation, ticker: int = 0) -> Outcome:  # noqa: ARG002 - it has one
-        """One operation; its two documented errors, and ValueError for expressions."""
+    def do(self, operation: Operation, ticker: int = 0) -> Outcome:  # noqa: ARG002 - one instance
+        """Run one operation, and convert the two documented job errors into outcomes."""
         from apscheduler.jobstores.base import ConflictingIdError, JobLookupError
 
         self._fired.clear()
@@ -176,12 +180,12 @@ class Theirs:
                 scheduler.remove_all_jobs()
                 scheduler.import_jobs(io.StringIO(file.getvalue()))
             case Carry():
-                pass  # that came with 3.11
+                pass  # `export_jobs` was added in 3.11
             case Tick():
                 self._sleeps_well(scheduler._process_jobs())
 
     def _job(self, name: str) -> Any:
-        """A job, by which most is done to it. JobLookupError: there is none."""
+        """Return the job with this name. Raise JobLookupError if there is none."""
         from apscheduler.jobstores.base import JobLookupError
 
         job = self._scheduler.get_job(name)
@@ -190,7 +194,7 @@ class Theirs:
         return job
 
     def _sleeps_well(self, seconds: float | None) -> None:
-        """The scheduler's thread sleeps until a job is due, and not much less."""
+        """Check that the scheduler would sleep until the next job is due, without busy-waiting."""
         dues = [view.next_s for view in self.jobs().values() if view.next_s is not None]
         due_s = max(min(dues, default=self._now_s) - self._now_s, 0)
         if not dues or seconds is None:
@@ -203,8 +207,8 @@ class Theirs:
             what = "does not sleep until a job is due" if early else "sleeps while a job is due"
             raise Violation(f"jobs: the scheduler {what}", shown)
 
-    def jobs(self, ticker: int = 0) -> Mapping[str, View]:  # noqa: ARG002 - it has one
-        """All jobs by name; a paused one has no next run."""
+    def jobs(self, ticker: int = 0) -> Mapping[str, View]:  # noqa: ARG002 - one instance
+        """Return the state of all jobs by name. A paused job has no next run."""
         return {
             job.id: View(
                 job.next_run_time is not None,
@@ -214,19 +218,19 @@ class Theirs:
         }
 
     def restart(self) -> None:
-        """Nothing is left of jobs in memory."""
+        """Raise NotImplementedError, because in-memory jobs cannot survive a restart."""
         raise NotImplementedError("its jobs are in memory")
 
     def close(self) -> None:
-        """The clock of the package is its own again."""
+        """Restore the package's real clock."""
         self._restore()
 
     def ran(self, name: str, moment: datetime.datetime, what: str) -> None:
-        """A slot came."""
+        """Record that a slot of a job ran, was missed or was skipped."""
         self._fired.append(Fired(self._seconds(moment), name, what))
 
     def is_slow(self, name: str) -> bool:
-        """Whether runs of this job last until they are told to end."""
+        """Return whether the runs of this job stay active until they are finished explicitly."""
         return name in self._slow
 
     def _be_slow(self, name: str, options: Options) -> None:
@@ -243,7 +247,7 @@ class Theirs:
         return int((moment - _EPOCH).total_seconds())
 
     def _made(self, timetable: Timetable) -> Any:
-        """Its own fields by name: a crontab's weekdays count from Monday with it."""
+        """Build a trigger with named weekdays, because APScheduler numbers them from Monday."""
         return self._trigger(
             minute=_listed(timetable.minutes),
             hour=_listed(timetable.hours),
@@ -255,7 +259,7 @@ class Theirs:
 
 
 def _listed(part: Part, names: Sequence[str] = ()) -> str:
-    """A field as a list: steps that are wider than their range are none of its language."""
+    """Write a field as a list of values, because APScheduler rejects steps wider than a range."""
     if part.whole:
         return "*"
     return ",".join(names[value] if names else str(value) for value in sorted(part.values))
@@ -270,7 +274,7 @@ def _keywords(options: Options) -> dict[str, Any]:
 
 
 def _nothing(*_arguments: object, **_keywords: object) -> None:
-    """What jobs do, and what the scheduler's thread does."""
+    """Do nothing. This is the body of every job and of the scheduler's thread methods."""
 
 
 def _max_instances() -> int:
@@ -280,7 +284,7 @@ def _max_instances() -> int:
 
 
 def _executor(owner: Theirs) -> Any:
-    """An executor that runs jobs at once; runs of slow ones count as going on until `finish`."""
+    """Return a synchronous executor that keeps the runs of slow jobs active until `finish`."""
     from apscheduler.events import EVENT_JOB_MISSED
     from apscheduler.executors.base import BaseExecutor, run_job
 
@@ -309,7 +313,7 @@ def _executor(owner: Theirs) -> Any:
 
 
 def _set_clock(moment: Callable[[], datetime.datetime]) -> Callable[[], None]:
-    """The package's modules that ask for the time get ours, until what it returns is called."""
+    """Patch APScheduler to read the time from `moment`, and return a function that undoes this."""
     from apscheduler.executors import base as executors
     from apscheduler.schedulers import base as schedulers
 

@@ -1,7 +1,7 @@
-"""When a job of the machine is due, built from numbers: its text and its meaning side by side.
+"""The schedule of a job in the state machine, with both its cron text and its selected values.
 
-The meaning comes from the numbers and never from the text, so no parser is trusted; and it is
-looked up day by day, or minute by minute where a clock changes, so no search is.
+The model uses the values and never the text, so it does not depend on a parser. It finds matches by
+brute force, day by day or minute by minute, so it does not depend on a search algorithm either.
 """
 
 from __future__ import annotations
@@ -18,31 +18,33 @@ _MINUTE: Final = datetime.timedelta(minutes=1)
 _AROUND: Final = datetime.timedelta(hours=36)
 _QUARTER: Final = datetime.timedelta(minutes=15)
 _SEARCHED_DAYS: Final = 366 * 13
-"""The 29th of February comes within so many days, also around the year 2100."""
+"""The number of days to search. It is enough to find a 29 February, even around the year 2100."""
 _SEARCHED_MINUTES: Final = 15 * 24 * 60
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Part:
-    """One field: how it is spelled, and the values it has."""
+    """One field, with its text and the values that it selects."""
 
     text: str
     values: frozenset[int] = dataclasses.field(repr=False)
 
     @property
     def whole(self) -> bool:
-        """It is not restricted."""
+        """Whether the field is a lone `*`."""
         return self.text == "*"
 
     @property
     def starred(self) -> bool:
-        """It goes with the clock's minutes or hours, not at a fixed time."""
+        """Whether the field begins with `*`, so that the job follows the clock instead of a fixed
+        time.
+        """
         return self.text.startswith("*")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Timetable:
-    """Five fields in a time zone; weekdays count from Sunday, 0."""
+    """A five-field schedule in a time zone. Sunday is weekday 0."""
 
     minutes: Part
     hours: Part
@@ -59,13 +61,14 @@ class Timetable:
 
     @property
     def told(self) -> str:
-        """The expression, and the zone."""
+        """The cron expression and the time zone, as text."""
         return f"{self.text} in {self.zone}"
 
     def after(self, after_s: int, *, either: bool = True) -> int | None:
-        """The first match after an instant; None if there is none for a very long time.
+        """Return the first match after a timestamp, or None if the bounded search finds none.
 
-        With both day fields restricted a day must match `either` of them, or else both.
+        If both day fields are restricted, a day must match one of them with `either`, and both
+        without.
         """
         moment = _EPOCH + datetime.timedelta(seconds=after_s)
         if self.zone == "UTC":
@@ -91,7 +94,7 @@ class Timetable:
                 yield datetime.time(hour, minute)
 
     def _in_utc(self, after: datetime.datetime, either: bool) -> datetime.datetime | None:
-        # The 29th of February is a Monday every 28 years.
+        # 29 February falls on a given weekday only once in 28 years.
         for ahead in range(_SEARCHED_DAYS if either else 4 * _SEARCHED_DAYS):
             day = after.date() + datetime.timedelta(days=ahead)
             if self._is_due_on(day, either):
@@ -102,7 +105,7 @@ class Timetable:
         return None
 
     def _by_clock(self, after: datetime.datetime, either: bool) -> datetime.datetime | None:
-        """Every minute is looked at on the clock."""
+        """Find the next match by testing the local time of each following minute."""
         zone = zoneinfo.ZoneInfo(self.zone)
         minute = after.replace(second=0)
         for _ in range(_SEARCHED_MINUTES):
@@ -117,7 +120,7 @@ class Timetable:
         return None
 
     def _fixed(self, after: datetime.datetime, either: bool) -> datetime.datetime | None:
-        """A time of a day comes when the clock first shows it, or has gone past it."""
+        """Find the next fixed time, which is due when the clock first reaches or passes it."""
         zone = zoneinfo.ZoneInfo(self.zone)
         today = after.astimezone(zone).date()
         for ahead in range(-1, _SEARCHED_DAYS):
@@ -131,9 +134,9 @@ class Timetable:
 
 
 def _first_shown(wall: datetime.datetime, zone: zoneinfo.ZoneInfo) -> datetime.datetime:
-    """The first minute at which the clock of a zone shows this time or a later one.
+    """Return the first minute at which the zone's clock shows `wall` or a later time.
 
-    Clocks are between 15 hours behind UTC and 15 ahead, and change at quarters of an hour.
+    This assumes UTC offsets of at most 15 hours, and clock changes on a quarter of an hour.
     """
     about = wall.replace(tzinfo=UTC)
     ahead, later = ((about + by).astimezone(zone).utcoffset() for by in (-_AROUND, _AROUND))

@@ -1,1 +1,1 @@
-"""The farm's own scheduler: cron expressions, a job file that survives, and what ticks over it."""
+"""The reference scheduler: a cron parser, a crash-safe job store and the code that fires jobs."""

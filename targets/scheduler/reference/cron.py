@@ -1,12 +1,12 @@
-"""When a cron expression is due: the matches after an instant, and those before it.
+"""Finds the matches of a cron expression before and after an instant.
 
-Matches are minutes of the wall clock in one time zone, UTC if none is named. Where the zone's clock
-is set forward or back, the rule is that of Debian's cron:
+Matches are wall-clock minutes in one time zone, UTC by default. Clock changes follow the rule of
+Debian's cron:
 
-- Minute or hour begins with `*` or `?`: a match is every minute that the clock shows, so those it
-  leaves out never come, and those it shows twice come twice.
-- Else: each match comes once. One that the clock leaves out comes when the clock is past it, as the
-  first moment behind the gap; one that it shows twice comes the first time.
+- If the minute or hour begins with `*` or `?`, every matching minute that the clock shows is due.
+  Skipped minutes never run, and repeated minutes run twice.
+- Otherwise each match runs once. A skipped time runs at the first moment after the gap, and a
+  repeated time runs at its first occurrence.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from fuzzfarm.targets.scheduler.reference.fields import parsed
 
 UTC: Final = datetime.UTC
 LAST_YEAR: Final = 4999
-"""The search upwards gives up behind it."""
+"""The last year of a forward search."""
 _CYCLE_YEARS: Final = range(2000, 2400)
-"""The calendar repeats: what did not match for so long never does."""
+"""One full cycle of the calendar. An expression without a match in it never matches."""
 _CYCLE_MONTHS: Final = len(_CYCLE_YEARS) * 12
 _DAY: Final = datetime.timedelta(days=1)
 _SIX_HOURS: Final = datetime.timedelta(hours=6)
@@ -37,7 +37,10 @@ Month = tuple[int, int]
 
 
 class Schedule:
-    """An expression in a time zone. CronError if it is not of the dialect or never due."""
+    """A cron expression in a time zone.
+
+    The constructor raises CronError if the expression is invalid or can never match.
+    """
 
     def __init__(
         self,
@@ -62,7 +65,7 @@ class Schedule:
                 raise NeverDue(f"no day of any year matches {text!r}")
 
     def next(self, after: Moment) -> Moment:
-        """The first match after an instant, in the schedule's zone; NoMatch if there is none."""
+        """Return the first match after an instant, in the schedule's zone, or raise NoMatch."""
         later = _shown(after, UTC)
         best: Moment | None = None
         best_day = datetime.date.max
@@ -83,7 +86,7 @@ class Schedule:
         return best.astimezone(self.zone)
 
     def prev(self, before: Moment) -> Moment:
-        """The last match before an instant, in the schedule's zone; NoMatch if there is none."""
+        """Return the last match before an instant, in the schedule's zone, or raise NoMatch."""
         earlier = _shown(before, UTC)
         best: Moment | None = None
         best_day = datetime.date.min
@@ -100,7 +103,7 @@ class Schedule:
         return best.astimezone(self.zone)
 
     def matches(self, instant: Moment) -> bool:
-        """Whether this very instant, to the second, is a match."""
+        """Return whether this exact instant is a match."""
         moment = _shown(instant, UTC)
         day = _shown(instant, self.zone).date()
         around = {_shifted(day, -_DAY), day, _shifted(day, _DAY)}
@@ -111,7 +114,7 @@ class Schedule:
         )
 
     def _upwards(self, first: datetime.date) -> Iterator[datetime.date]:
-        """Matching days from one on, until the search gives up."""
+        """Yield the matching days from `first` onward, up to the limit of the search."""
         searched = 0
         month: Month = (first.year, first.month)
         last = datetime.MAXYEAR + 1 if "searches-on" in self._faulty else LAST_YEAR
@@ -127,7 +130,7 @@ class Schedule:
             month = self._behind(month)
 
     def _downwards(self, last: datetime.date) -> Iterator[datetime.date]:
-        """Matching days from one down, until the search gives up."""
+        """Yield the matching days from `last` backward, down to the limit of the search."""
         searched = 0
         month: Month = (last.year, last.month)
         while searched <= _CYCLE_MONTHS and month[0] >= datetime.MINYEAR:
@@ -147,11 +150,11 @@ class Schedule:
         return month[0] + 1, 2 if "skips-january" in self._faulty else 1
 
     def _matching(self, month: Month) -> tuple[int, ...]:
-        """The days of a month that match, upwards; they depend on its length and first weekday."""
+        """Return the matching days of a month in order, cached by its length and first weekday."""
         if month[1] not in self._months.values:
             return ()
         if "searches-on" in self._faulty and month[0] > datetime.MAXYEAR:
-            datetime.date(*month, 1)  # as a search without an end does: ValueError
+            datetime.date(*month, 1)  # raises ValueError, as an unbounded search would
         first, length = _shape(month, self._faulty)
         known = self._shapes.get((first, length, month[1] == 2))
         if known is None:
@@ -162,7 +165,7 @@ class Schedule:
         return known
 
     def _is_day(self, day: int, first: int, length: int, month: int) -> bool:
-        """Whether a day matches, in a month that begins with weekday `first` (Monday is 0)."""
+        """Return whether a day matches in a month that begins on weekday `first` (Monday is 0)."""
         by_day = self._is_day_of_month(day, first, length, month)
         by_weekday = self._is_weekday_of_month(day, first, length)
         if self._days.whole:
@@ -186,7 +189,7 @@ class Schedule:
         )
 
     def _nearest(self, target: int, first: int, length: int) -> int:
-        """The day from Monday to Friday that is nearest to a day, within the month."""
+        """Return the day from Monday to Friday that is nearest to `target` within the month."""
         weekday = (first + target - 1) % 7
         if weekday < _SATURDAY:
             return target
@@ -212,7 +215,7 @@ class Schedule:
         )
 
     def _of_day(self, day: datetime.date) -> tuple[Moment, ...]:
-        """The matches of a day of the wall clock as instants in UTC, upwards, each once."""
+        """Return the distinct matches of a local day as UTC instants in ascending order."""
         known = self._moments.get(day)
         if known is None:
             if len(self._moments) >= _KEPT_DAYS:
@@ -229,7 +232,7 @@ class Schedule:
         return sorted(moments)
 
     def _steady(self, day: datetime.date) -> datetime.timedelta | None:
-        """The zone's difference to UTC, if it stays the same around a day."""
+        """Return the zone's UTC offset if it is constant around this day, and None otherwise."""
         if self.zone is UTC:
             return datetime.timedelta(0)
         try:
@@ -243,11 +246,13 @@ class Schedule:
         return offsets.pop() if len(offsets) == 1 else None
 
     def _of_wall(self, wall: Moment) -> list[Moment]:
-        """The instants of one time of the wall clock: one, or by the rule none or two."""
+        """Return the instants at which a wall-clock time runs: one, or at a clock change zero or
+        two.
+        """
         instants = [_instant(wall.replace(fold=fold), self.zone) for fold in (0, 1)]
         first, second = instants
         if first is None or second is None:
-            return []  # beyond the calendar's end in UTC
+            return []  # the time is outside the range of `datetime` in UTC
         if first.astimezone(self.zone).replace(tzinfo=None) != wall:
             if self._by_clock or "gap-never" in self._faulty:
                 return []
@@ -258,7 +263,7 @@ class Schedule:
 
 
 def _shape(month: Month, faulty: frozenset[str]) -> tuple[int, int]:
-    """The weekday that a month begins with (Monday is 0), and its length in days."""
+    """Return the first weekday of a month (Monday is 0) and the month's length in days."""
     first, length = calendar.monthrange(*month)
     if "leap-by-four" in faulty and month[1] == 2 and month[0] % 4 == 0:
         length = 29
@@ -273,7 +278,7 @@ def _instant(wall: Moment, zone: datetime.tzinfo) -> Moment | None:
 
 
 def _shown(instant: Moment, zone: datetime.tzinfo) -> Moment:
-    """An instant in a zone, or the calendar's end where it lies behind that."""
+    """Convert an instant to a zone, clamping it to the range of `datetime`."""
     try:
         return instant.astimezone(zone)
     except OverflowError:
@@ -282,7 +287,7 @@ def _shown(instant: Moment, zone: datetime.tzinfo) -> Moment:
 
 
 def _change(before: Moment, behind: Moment, zone: datetime.tzinfo) -> Moment:
-    """The first second of the new difference to UTC, between an instant of the old one and it."""
+    """Return the first second of the new UTC offset between two instants around a clock change."""
 
     def is_new(seconds: int) -> bool:
         moment = before + datetime.timedelta(seconds=seconds)
@@ -295,7 +300,7 @@ def _change(before: Moment, behind: Moment, zone: datetime.tzinfo) -> Moment:
 
 
 def _shifted(day: datetime.date, by: datetime.timedelta) -> datetime.date:
-    """A day and so many more, or the calendar's end."""
+    """Return `day + by`, clamped to the range of `date`."""
     try:
         return day + by
     except OverflowError:
@@ -303,6 +308,6 @@ def _shifted(day: datetime.date, by: datetime.timedelta) -> datetime.date:
 
 
 Search = Callable[[Moment], Moment]
-"""`Schedule.next` and `Schedule.prev` are such."""
+"""The type of `Schedule.next` and `Schedule.prev`."""
 
 __all__ = ["CronError", "NoMatch", "Schedule", "Search"]

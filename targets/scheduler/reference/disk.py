@@ -1,4 +1,4 @@
-"""The few things that a job file needs of a disk, and a folder that does them."""
+"""The disk operations that the job store needs, and their implementation on a real folder."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ _PAUSE_S: Final = 0.002
 
 
 class Disk(Protocol):
-    """Files by name. A method that cannot do its work raises OSError."""
+    """A set of named files. Each method raises OSError if it fails."""
 
     def read(self, name: str) -> bytes | None:
-        """What the file holds; None: it is not there."""
+        """Return the content of the file, or None if it does not exist."""
 
     def write(self, name: str, data: bytes) -> None:
-        """The file holds this and nothing else; a crash may leave any part of it."""
+        """Replace the file's content. A crash may leave any part of the new data."""
 
     def sync(self, name: str) -> None:
-        """What was written to the file survives from now on."""
+        """Make the content of the file durable."""
 
     def rename(self, name: str, to: str) -> None:
-        """The file has another name, and what had that name is gone: all at once."""
+        """Rename a file atomically, replacing any file that has the new name."""
 
     def sync_names(self) -> None:
-        """Renames survive from now on."""
+        """Make all earlier renames durable."""
 
     def locked(self) -> AbstractContextManager[None]:
-        """Within the context nobody else is; Busy: somebody stays in it. Death ends it, too."""
+        """Hold an exclusive lock, which a crash also releases. Raise Busy if it stays taken."""
 
 
 class Folder:
-    """A disk that is a folder, which is made if it is not there."""
+    """A `Disk` that is backed by a folder, which is created if necessary."""
 
     def __init__(self, path: pathlib.Path, clock: Callable[[], float] = time.monotonic) -> None:
         path.mkdir(parents=True, exist_ok=True)
@@ -49,31 +49,31 @@ class Folder:
         self._clock = clock
 
     def read(self, name: str) -> bytes | None:
-        """What the file holds; None: it is not there."""
+        """Return the content of the file, or None if it does not exist."""
         try:
             return (self._path / name).read_bytes()
         except FileNotFoundError:
             return None
 
     def write(self, name: str, data: bytes) -> None:
-        """The file holds this and nothing else; a crash may leave any part of it."""
+        """Replace the file's content. A crash may leave any part of the new data."""
         (self._path / name).write_bytes(data)
 
     def sync(self, name: str) -> None:
-        """What was written to the file survives from now on."""
+        """Make the content of the file durable."""
         _synced(self._path / name)
 
     def rename(self, name: str, to: str) -> None:
-        """The file has another name, and what had that name is gone: all at once."""
+        """Rename a file atomically, replacing any file that has the new name."""
         (self._path / name).replace(self._path / to)
 
     def sync_names(self) -> None:
-        """Renames survive from now on."""
+        """Make all earlier renames durable."""
         _synced(self._path)
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
-        """Within the context no other process is, nor another object of this one."""
+        """Hold a lock that excludes other processes and other instances in this process."""
         with (self._path / _LOCK).open("wb") as file:
             deadline = self._clock() + _PATIENCE_S
             while not _taken(file.fileno()):

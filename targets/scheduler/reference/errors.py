@@ -1,26 +1,26 @@
-"""Documented errors of the reference scheduler; whatever else escapes from it is a bug."""
+"""The documented errors of the reference scheduler. Any other exception from it is a bug."""
 
 from __future__ import annotations
 
 
 class SchedulerError(Exception):
-    """What the scheduler refuses, or could not do. Nothing has changed, but see Unconfirmed."""
+    """A request was rejected or failed. Nothing has changed, unless the error is `Unconfirmed`."""
 
 
 class CronError(SchedulerError):
-    """An expression that is not of the dialect, or a zone that is not known."""
+    """The expression is invalid, or the time zone is unknown."""
 
 
 class NeverDue(CronError):
-    """An expression of the dialect that no day of any year matches, like the 30th of February."""
+    """The expression is well formed but matches no day of any year, such as 30 February."""
 
 
 class NoMatch(SchedulerError):
-    """The search gave up: no match before the year 5000, or none since the year 1."""
+    """The search found no match before the year 5000, or none since the year 1."""
 
 
 class Conflict(SchedulerError):
-    """A job of this name is there already."""
+    """A job with this name already exists."""
 
 
 class Unknown(SchedulerError):
@@ -28,16 +28,16 @@ class Unknown(SchedulerError):
 
 
 class StoreError(SchedulerError):
-    """The jobs could not be saved; what was saved before is still there."""
+    """The jobs could not be saved. The previously saved state is intact."""
 
 
 class Unconfirmed(StoreError):
-    """The change is made, but the disk does not confirm it: a loss of power may take it back."""
+    """The change was made, but the disk failed to sync it, so a power loss may undo it."""
 
 
 class Busy(StoreError):
-    """Another process holds the store, and did not let go in time."""
+    """Another process holds the store's lock and did not release it in time."""
 
 
 class CorruptStore(StoreError):
-    """No copy of the job file can be read; nothing is overwritten until somebody looks at it."""
+    """No copy of the job file is readable. The files are left untouched for manual repair."""

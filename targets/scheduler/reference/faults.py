@@ -1,4 +1,4 @@
-"""Bugs that can be planted in the reference scheduler, by name."""
+"""The bugs that can be injected into the reference scheduler, by name."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ CRON: Final[Mapping[str, Fault]] = MappingProxyType(
         "overlap-twice": Fault("what the clock shows twice comes twice"),
     }
 )
-"""Of `cron.py` and `fields.py`: checks of expressions find them, or the machine does."""
+"""The bugs in `cron.py` and `fields.py`, which the expression checks or the check `jobs` find."""
 
 JOBS: Final[Mapping[str, Fault]] = MappingProxyType(
     {
@@ -62,11 +62,11 @@ JOBS: Final[Mapping[str, Fault]] = MappingProxyType(
         "fires-unsaved": Fault("a job fires before its run is saved", _JOBS),
     }
 )
-"""Of `scheduler.py` and `store.py`: the machine finds them."""
+"""The bugs in `scheduler.py` and `store.py`, which the check `jobs` finds."""
 
 FAULTS: Final[Mapping[str, Fault]] = MappingProxyType({**CRON, **JOBS})
 
 
 def planted() -> frozenset[str]:
-    """The faults of this process, at most one: asked once, where a subject is made."""
+    """Return a set with the bug injected into this process, if any. Subjects call this once."""
     return frozenset(name for name in FAULTS if faults.on(name))

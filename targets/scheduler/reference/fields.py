@@ -1,20 +1,23 @@
-"""The five fields of a cron expression: which texts are accepted, and what they select.
+"""Parses the five fields of a cron expression into the values that they select.
 
-An expression is one of `@yearly @annually @monthly @weekly @daily @hourly`, or five fields with
-spaces or tabs between, before and behind: minute 0-59, hour 0-23, day 1-31, month 1-12, weekday
-0-7, where 0 and 7 are Sunday. Letters count in either case. A field is a list of parts with a comma
-between two of them:
+An expression is one of `@yearly @annually @monthly @weekly @daily @hourly`, or five fields that are
+separated, and may be surrounded, by spaces or tabs. The fields are minute 0-59, hour 0-23, day
+1-31, month 1-12 and weekday 0-7, where 0 and 7 are Sunday. Case is ignored. A field is a
+comma-separated list of parts:
 
-- `*` or `?` is all values; `n` is one, `a-b` is a range, never reversed;
-- `/step` behind one of these takes each step-th value from the first; behind `n` it goes on to the
-  largest value of the field (7 for weekdays); it is at least 1, and may be wider than the field;
-- months have the names jan to dec, weekdays sun to sat: in their own field only;
-- days: `L` is the last of the month, `15W` the weekday from Monday to Friday that is nearest to the
-  15th and in the same month, if the month has a 15th;
-- weekdays: `5L` and `5#L` are the last Friday of the month, `5#2` the second, up to `5#5`.
+- `*` or `?` selects all values, `n` selects one, and `a-b` selects a range, which must not be
+  reversed.
+- `/step` after one of these selects every step-th value, starting with the first. After `n`, it
+  continues to the largest value of the field (7 for weekdays). A step is at least 1 and may be
+  wider than the field.
+- The names jan to dec are valid only for the month, and sun to sat only for the weekday.
+- In the day field, `L` is the last day of the month. `15W` is the day from Monday to Friday that is
+  nearest to the 15th in the same month, if the month has that day.
+- In the weekday field, `5L` and `5#L` are the last Friday of the month, and `5#1` to `5#5` are the
+  first to the fifth.
 
-A day field is restricted unless it is just `*` or `?`. With both restricted a day matches if
-one of them does.
+A day field is restricted unless it is a lone `*` or `?`. If both are restricted, a day is due if
+either field matches.
 """
 
 from __future__ import annotations
@@ -41,13 +44,13 @@ _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 _BLANKS: Final = re.compile(r"[ \t]+")
 _DIGITS: Final = re.compile(r"[0-9]+")
 _WIDEST: Final = 1000
-"""Any number from here on is as good as this one: beyond every field."""
+"""The value that stands in for all larger numbers. It is out of range for every field."""
 _ALL: Final = ("*", "?")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Kind:
-    """One of the five fields: its values, and their names."""
+    """One of the five fields, with its range and the names of its values."""
 
     name: str
     lowest: int
@@ -65,24 +68,24 @@ KINDS: Final = (MINUTE, HOUR, DAY, MONTH, WEEKDAY)
 
 @dataclasses.dataclass(slots=True)
 class Selection:
-    """What one field selects: plain values, and what depends on the month."""
+    """The values that one field selects, including those that depend on the month."""
 
     values: set[int] = dataclasses.field(default_factory=set)
     last: bool = False
-    """The last day of the month."""
+    """Whether the last day of the month is selected."""
     nearest: set[int] = dataclasses.field(default_factory=set)
-    """Days whose nearest weekday is meant."""
+    """The days whose nearest weekday (Monday to Friday) is selected."""
     last_weekdays: set[int] = dataclasses.field(default_factory=set)
     nth_weekdays: set[tuple[int, int]] = dataclasses.field(default_factory=set)
-    """Weekday, and which one of the month."""
+    """The pairs of a weekday and its ordinal within the month."""
     whole: bool = False
-    """The field is just `*` or `?`."""
+    """Whether the field is a lone `*` or `?`."""
     starred: bool = False
-    """The field begins with `*` or `?`."""
+    """Whether the field begins with `*` or `?`."""
 
 
 def parsed(text: str, faulty: frozenset[str]) -> tuple[Selection, ...]:
-    """What the five fields of an expression select; CronError if it is not of the dialect."""
+    """Return the selections of the five fields. Raise CronError if the expression is invalid."""
     if not text.isascii():
         raise CronError("an expression is made of ASCII")
     lowered = text.strip(" \t").lower()
@@ -135,7 +138,7 @@ def _part(part: str, kind: Kind, faulty: frozenset[str], selection: Selection) -
 
 
 def _bounds(span: str, kind: Kind, faulty: frozenset[str]) -> tuple[int, int]:
-    """First and last value of what stands before the step."""
+    """Return the first and last value of the range that precedes the step."""
     if span in _ALL:
         return kind.lowest, kind.highest
     first, dash, last = span.partition("-")
@@ -147,7 +150,7 @@ def _bounds(span: str, kind: Kind, faulty: frozenset[str]) -> tuple[int, int]:
 
 
 def _of_month(part: str, kind: Kind, selection: Selection) -> bool:
-    """Whether a part of the day field is one of those that depend on the month."""
+    """Add an `L` or `W` part of the day field to `selection`, and return whether it was one."""
     if part == "l":
         selection.last = True
         return True
@@ -158,7 +161,7 @@ def _of_month(part: str, kind: Kind, selection: Selection) -> bool:
 
 
 def _of_weekday(part: str, kind: Kind, selection: Selection) -> bool:
-    """Whether a part of the weekday field is one of those that depend on the month."""
+    """Add an `L` or `#` part of the weekday field to `selection`, and return whether it was one."""
     name, sharp, which = part.partition("#")
     if not sharp and part.endswith("l"):
         name, which = part[:-1], "l"
@@ -175,7 +178,7 @@ def _of_weekday(part: str, kind: Kind, selection: Selection) -> bool:
 
 
 def _value(text: str, kind: Kind) -> int:
-    """One value of the field, as a number or by name."""
+    """Parse one value of the field, given as a number or a name."""
     value = kind.names.get(text)
     if value is None:
         value = _number(text)
@@ -185,7 +188,7 @@ def _value(text: str, kind: Kind) -> int:
 
 
 def _number(text: str) -> int:
-    """A number of any length, in time that its length allows."""
+    """Parse a number of any length in linear time, capping it at `_WIDEST`."""
     if not _DIGITS.fullmatch(text):
         raise CronError("a number is made of the digits 0 to 9")
     digits = text.lstrip("0")

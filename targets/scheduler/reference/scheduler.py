@@ -1,16 +1,19 @@
-"""The scheduler: jobs with cron expressions, and a tick that fires those that are due.
+"""The reference scheduler, which stores cron jobs and fires those that are due on each tick.
 
-Rules (`now` is what the clock says; base is the later of `now` and the job's last run):
+In these rules, `now` is the time of the clock:
 
-- A job is added with its next run after `now`; its name is new, its expression sometimes due.
-- A tick fires each enabled job whose next run is not after `now`: once, however many slots were
-  missed, for the oldest of them. Its last run is `now`, its next run the first match after `now`.
-- A job fires after that is saved: a crash, or a disk that fails, may lose a firing, and never
-  repeats one. A job that fails keeps no other one from firing.
-- Pause keeps a job from firing; resume and update compute its next run after the base, so what it
-  missed in its pause never comes, and a clock that is set back repeats nothing. To pause a paused
-  job, or to resume one that runs, changes nothing. A paused job that is updated stays paused.
-- Any number of schedulers may share a store. A restart is a new scheduler over the same store.
+- A new job needs an unused name and an expression that can match. Its next run is after `now`.
+- A tick fires each enabled job whose next run is not after `now`. However many runs were missed,
+  the job fires once, for the oldest. Its last run becomes `now`, and its next run the first match
+  after `now`.
+- A job fires only after its run is saved. A crash or disk failure may lose a firing but never
+  repeats one. A failing job does not keep other jobs from firing.
+- A paused job does not fire. Resuming or updating a job computes its next run after the later of
+  `now` and its last run. Runs missed during a pause are thus dropped, and setting the clock back
+  repeats nothing.
+- Pausing a paused job or resuming an enabled one has no effect. A paused job stays paused when it
+  is updated.
+- Any number of schedulers may share a store. A restart is a new scheduler on the same store.
 """
 
 from __future__ import annotations
@@ -32,7 +35,7 @@ _SECOND: Final = datetime.timedelta(seconds=1)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Firing:
-    """A job runs: for the slot that was due, at another time if ticks came late."""
+    """One run of a job, with its scheduled time and the time of the tick, which may be later."""
 
     name: str
     slot_s: int
@@ -40,7 +43,10 @@ class Firing:
 
 
 class Scheduler:
-    """One ticker over the jobs of a disk. Its calls raise a SchedulerError, or do their work."""
+    """One scheduler instance for the jobs on a disk.
+
+    Its methods raise SchedulerError on failure.
+    """
 
     def __init__(
         self,
@@ -59,11 +65,12 @@ class Scheduler:
             self._store.change(self._all_enabled)
 
     def jobs(self) -> Jobs:
-        """All jobs by name, as they are saved."""
+        """Return all saved jobs by name."""
         return self._store.read()
 
     def add(self, name: str, text: str, zone: str = "UTC") -> Job:
-        """A new job; Conflict if the name is taken, CronError if the expression is no good."""
+        """Add a job. Raise Conflict if the name is taken, and CronError for an invalid
+        expression."""
         schedule = self._schedule(text, zone)
 
         def added(jobs: Jobs) -> Jobs:
@@ -75,7 +82,7 @@ class Scheduler:
         return self._store.change(added)[name]
 
     def pause(self, name: str) -> None:
-        """It does not fire until it is resumed."""
+        """Stop a job from firing until it is resumed."""
         keeps_next = "resume-catches-up" in self._faulty
 
         def paused(job: Job) -> Job:
@@ -85,19 +92,19 @@ class Scheduler:
         self._replace(name, paused)
 
     def resume(self, name: str) -> None:
-        """A paused job is due at its next match."""
+        """Resume a paused job, which becomes due at its next match."""
 
         def resumed(job: Job) -> Job:
             if job.enabled:
                 return job
             if job.next_s is not None:
-                return dataclasses.replace(job, enabled=True)  # only where a fault has kept it
+                return dataclasses.replace(job, enabled=True)  # only with an injected bug
             return self._anew(dataclasses.replace(job, enabled=True), self._base(job))
 
         self._replace(name, resumed)
 
     def update(self, name: str, text: str, zone: str = "UTC") -> None:
-        """Another expression, or another zone, from now on."""
+        """Change the expression or time zone of a job."""
         self._schedule(text, zone)
 
         def updated(job: Job) -> Job:
@@ -111,7 +118,7 @@ class Scheduler:
         self._replace(name, updated)
 
     def remove(self, name: str) -> None:
-        """It is gone, and its name is free."""
+        """Remove a job, which frees its name."""
 
         def removed(jobs: Jobs) -> Jobs:
             if name not in jobs and "unknown-removed" not in self._faulty:
@@ -121,9 +128,9 @@ class Scheduler:
         self._store.change(removed)
 
     def tick(self) -> tuple[Firing, ...]:
-        """Fire what is due, in the order of slots; what it returns has fired.
+        """Fire the jobs that are due, ordered by scheduled time, and return the firings.
 
-        ExceptionGroup: what `fire` raised, after all of them have fired.
+        If `fire` raises exceptions, raise them as an ExceptionGroup after all jobs have fired.
         """
         now_s = self._clock()
         firings: list[Firing] = []
@@ -152,13 +159,15 @@ class Scheduler:
         for firing in firings:
             try:
                 self._fire(firing)
-            except Exception as failure:  # any job may fail in any way: raised below, all together
+            except Exception as failure:  # a job may raise anything; all errors are raised below
                 failures.append(failure)
         if failures:
             raise ExceptionGroup("jobs failed", failures)
 
     def _due(self, job: Job, now_s: int) -> list[int]:
-        """The slots to fire for: none or one."""
+        """Return a list with the scheduled time to fire for, or an empty list if the job is not
+        due.
+        """
         if not job.enabled or job.next_s is None:
             return []
         if job.next_s > now_s or (job.next_s == now_s and "due-is-late" in self._faulty):
@@ -173,7 +182,7 @@ class Scheduler:
         return slots
 
     def _run(self, job: Job, slot_s: int, now_s: int) -> Job:
-        """The job after it has run."""
+        """Return the job as it is after a run."""
         base_s = slot_s if "next-from-slot" in self._faulty else now_s
         ran = dataclasses.replace(job, last_s=now_s, runs=job.runs + 1)
         return self._anew(ran, base_s)
@@ -194,7 +203,7 @@ class Scheduler:
         return max(now_s, job.last_s)
 
     def _anew(self, job: Job, base_s: int) -> Job:
-        """The job with its next run after an instant."""
+        """Return the job with its next run set to the first match after `base_s`."""
         schedule = self._schedule(job.text, job.zone)
         return dataclasses.replace(job, next_s=_next(schedule, base_s))
 
@@ -202,7 +211,7 @@ class Scheduler:
         try:
             place = UTC if zone == "UTC" else zoneinfo.ZoneInfo(zone)
         except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError) as error:
-            # OSError: the name is that of a folder of zones, or too long for a file.
+            # OSError occurs if the name is a folder of zones or is too long for a file name.
             raise CronError(f"no zone is called {zone!r}") from error
         return Schedule(text, place, self._faulty)
 
@@ -217,7 +226,7 @@ class Scheduler:
 
 
 def _next(schedule: Schedule, after_s: int) -> int | None:
-    """The first match after an instant; None: the job has had its last."""
+    """Return the first match after a timestamp, or None if there are no more matches."""
     try:
         found = schedule.next(_EPOCH + after_s * _SECOND)
     except NoMatch:

@@ -1,14 +1,15 @@
-"""The job file: two copies, each replaced whole, read anew by everybody who changes it.
+"""The job store: two copies of a file, each replaced atomically and reread before every change.
 
-What it promises, once `change` has returned:
+`Store.change` guarantees the following:
 
-- It is saved: neither the death of the process nor of the machine takes it back.
-- Before that, a crash leaves the jobs as they were or as they should be, nothing in between.
-- Nobody's change is lost: who changes holds the lock, and starts from what is saved.
-- One copy may be lost or damaged at any time; one that the disk refuses to replace is lost until it
-  does. With both damaged, nothing is overwritten, and every call raises CorruptStore until somebody
-  has looked at it.
-- If it raises StoreError (a disk is full), nothing has changed; only Unconfirmed says otherwise.
+- Once it returns, the change survives a process crash or a power loss.
+- A crash before it returns leaves either the old jobs or the new jobs.
+- No update is lost, because each writer holds the lock and starts from the saved state.
+- One copy may be lost or corrupted at any time. A copy that the disk fails to replace counts as
+  lost until it is replaced. If both are corrupt, nothing is overwritten, and every call raises
+  CorruptStore until the files are repaired.
+- If it raises StoreError, for example on a full disk, nothing has changed. The only exception is
+  the subclass Unconfirmed.
 """
 
 from __future__ import annotations
@@ -26,21 +27,21 @@ from fuzzfarm.targets.scheduler.reference.errors import CorruptStore, StoreError
 COPIES: Final = ("jobs.1.json", "jobs.2.json")
 _NEW: Final = ".new"
 _ENCODING: Final = ("utf-8", "surrogatepass")
-"""Any string is a name, and comes back as it was."""
+"""The encoding of the file, which preserves any job name, even one with lone surrogates."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Job:
-    """One job; instants are seconds since 1970 in UTC."""
+    """One job. Times are seconds since 1970 in UTC."""
 
     name: str
     text: str
     zone: str
     enabled: bool = True
     next_s: int | None = None
-    """When it is due; None: never again, or not before it is resumed."""
+    """The time of the next run, or None if the job is paused or has no more matches."""
     last_s: int | None = None
-    """When it last ran."""
+    """The time of the last run."""
     runs: int = 0
 
 
@@ -56,7 +57,7 @@ class _Saved:
 
 
 class Store:
-    """The jobs on one disk. Several of them, in several processes, may share a disk."""
+    """The jobs on one disk. Several stores, in several processes, may share a disk."""
 
     def __init__(self, disk: Disk, faulty: frozenset[str] = frozenset()) -> None:
         self._disk = disk
@@ -64,12 +65,12 @@ class Store:
         self._memory: _Saved | None = None
 
     def read(self) -> Jobs:
-        """The jobs by name; CorruptStore if no copy can be read."""
+        """Return the jobs by name. Raise CorruptStore if no copy can be read."""
         with self._locked():
             return dict(self._load().jobs)
 
     def change(self, change: Change) -> Jobs:
-        """Replace the jobs by what `change` makes of them, and return that; see above."""
+        """Apply `change` to the saved jobs, save the result and return it."""
         with self._locked():
             saved = self._load()
             jobs = change(dict(saved.jobs))
@@ -96,7 +97,7 @@ class Store:
             return self._memory
         try:
             if "renamed-unsynced" not in self._faulty:
-                # Whoever died may have renamed copies and not synced that; what we read must stay.
+                # A crashed writer may have left unsynced renames, and what is read must be durable.
                 self._disk.sync_names()
         except OSError as error:
             raise StoreError(f"the jobs cannot be read for sure: {error}") from error
@@ -116,18 +117,21 @@ class Store:
         return newest
 
     def _read(self, name: str) -> bytes | None:
-        """What a copy holds: nothing, if the disk cannot say, which is damage like any other."""
+        """Return the content of a copy.
+
+        A read error returns empty bytes, which count as corrupt.
+        """
         try:
             return self._disk.read(name)
         except OSError:
             return b""
 
     def _mend(self, newest: _Saved, found: list[bytes | None]) -> None:
-        """Renew a copy that is damaged, or that a crash left behind."""
+        """Rewrite each copy that is corrupt, or out of date after a crash."""
         data = _encoded(newest)
         names = [name for name, read in zip(COPIES, found, strict=True) if read != data]
         if names:
-            # One good copy is enough to go on; what cannot be mended now is mended the next time.
+            # One good copy is enough to continue. A failed repair is retried on the next load.
             with contextlib.suppress(OSError, Unconfirmed):
                 self._replace(names, data)
 
@@ -141,7 +145,8 @@ class Store:
             raise StoreError(f"the jobs were not saved: {error}") from error
 
     def _replace(self, names: list[str], data: bytes) -> None:
-        """Replace copies, each at once, and none before all are on the disk beside them."""
+        """Replace the copies atomically, after all of their temporary files are written and
+        synced."""
         for name in names:
             self._disk.write(name + _NEW, data)
             if "renamed-unsynced" not in self._faulty:
@@ -154,7 +159,7 @@ class Store:
                 failed.append(error)
         if len(failed) == len(names):
             raise failed[0]
-        # One is enough: the newest copy is the one that is read, and that mends the other.
+        # One renamed copy is enough, because a load reads the newest and repairs the other.
         try:
             self._disk.sync_names()
         except OSError as error:
@@ -173,7 +178,7 @@ def _encoded(saved: _Saved) -> bytes:
 
 
 def _decoded(data: bytes | None) -> _Saved | None:
-    """What a copy holds; None if it is not there, or not as it was written."""
+    """Parse a copy, or return None if it is missing or corrupt."""
     if data is None:
         return None
     try:

@@ -1,1 +1,1 @@
-"""Adapters of the subjects, one module each; packages are imported only when asked for."""
+"""The adapters of the subjects, one per module. Each imports its package only when called."""

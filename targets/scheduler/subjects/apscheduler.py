@@ -1,4 +1,4 @@
-"""APScheduler: its cron trigger, made from a crontab expression, with a given clock."""
+"""The adapter for APScheduler's cron trigger, built from a crontab expression."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _FIELDS: Final = ("minute", "hour", "day", "month", "day_of_week")
 
 
 def subject() -> Cron:
-    """The installed release."""
+    """Return the subject for the installed release of APScheduler."""
     import apscheduler
     from apscheduler.triggers.cron import CronTrigger
 
@@ -32,18 +32,18 @@ def subject() -> Cron:
 
 
 class _Adapter:
-    """Knows which time zones the release works with."""
+    """A wrapper that uses the time zone library that the installed release supports."""
 
     def __init__(self, trigger: Any) -> None:
         self.release = release_of("apscheduler")
         self.trigger = trigger
 
     def library(self, options: Options) -> str:
-        """It knows zones of pytz alone before 3.11."""
+        """Return the time zone library to use. Releases before 3.11 support only pytz."""
         return "zoneinfo" if self.release >= (3, 11) and options.zones != "pytz" else "pytz"
 
     def build(self, text: str, zone: Any) -> Any:
-        """A trigger. Refused: ValueError, which is all that it documents."""
+        """Build a trigger. Raise Refused for a ValueError, the only documented error."""
         try:
             if hasattr(self.trigger, "from_crontab"):
                 return self.trigger.from_crontab(text, timezone=zone)
@@ -55,11 +55,11 @@ class _Adapter:
             raise Refused(str(refused)) from refused
 
     def parse(self, text: str, _options: Options) -> object:
-        """By `from_crontab`."""
+        """Parse an expression by building a trigger in UTC."""
         return self.build(text, zones.zone_in("pytz" if zones.has("pytz") else "zoneinfo", "UTC"))
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """As a scheduler asks: what follows the last fire time, at that time."""
+        """Return the matches after the start, asking at each fire time as a scheduler would."""
         library = self.library(question.options)
         if library == "pytz" and not zones.has("pytz"):
             library = "zoneinfo"

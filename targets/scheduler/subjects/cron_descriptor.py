@@ -1,4 +1,4 @@
-"""cron-descriptor: words for an expression, with all its options and locales."""
+"""The adapter for cron-descriptor, which describes expressions in many languages."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Refused
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
 
 _ERRORS: Final = ("FormatException", "MissingFieldException", "FormatError", "MissingFieldError")
-"""Of an expression that cannot be read, in all releases."""
+"""The names that any release uses for the errors about an invalid expression."""
 
 
 def subject() -> Cron:
-    """The installed release."""
+    """Return the subject for the installed release of cron-descriptor."""
     import cron_descriptor
 
     adapter = _Adapter(cron_descriptor)
@@ -35,7 +35,7 @@ def subject() -> Cron:
 
 
 class _Adapter:
-    """Knows which options and errors the release has."""
+    """A wrapper that uses the options and errors that the installed release has."""
 
     def __init__(self, package: Any) -> None:
         self.release = release_of("cron-descriptor")
@@ -44,18 +44,18 @@ class _Adapter:
 
         self.refusals = tuple(getattr(errors, name) for name in _ERRORS if hasattr(errors, name))
         self.validate: Callable[[str], object] = lambda _text: None
-        with contextlib.suppress(ImportError):  # old releases have none
+        with contextlib.suppress(ImportError):  # old releases have no validator
             module = importlib.import_module("cron_descriptor.ExpressionValidator")
             self.validate = module.ExpressionValidator().validate
 
     def parse(self, text: str, _options: Options) -> object:
-        """By the validator, whose verdict is its own, and by describing it in full."""
+        """Run the validator, ignoring its verdict, and then describe the whole expression."""
         with contextlib.suppress(*self.refusals):
             self.validate(text)
         return self.describe(text, Wording())
 
     def describe(self, text: str, wording: object) -> str:
-        """Refused: its two errors for an expression that it cannot read."""
+        """Describe an expression. Raise Refused for the package's documented errors."""
         assert isinstance(wording, Wording)
         options = self.package.Options()
         for field in dataclasses.fields(wording):

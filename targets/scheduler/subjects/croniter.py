@@ -1,4 +1,4 @@
-"""croniter: its iterator in both directions by every documented way, its parsers and its match."""
+"""The adapter for croniter: its parsers, `match`, and every documented way to iterate."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ _NAMED: Final = {
     "hash_id": "hash_id",
     "max_years_between_matches": "max_years",
 }
-"""Parameters that change what is right, and our names of them."""
+"""The croniter parameters that change the correct answer, mapped to the fields of `Options`."""
 
 
 def subject() -> Cron:
-    """The installed release."""
+    """Return the subject for the installed release of croniter."""
     import croniter
 
     adapter = _Adapter(croniter)
@@ -56,7 +56,7 @@ def subject() -> Cron:
 
 
 def dialect(release: tuple[int, ...]) -> Dialect:
-    """What this release says that it reads; what it says nothing of is left open."""
+    """Return the dialect that a release documents. Features of later releases get no verdict."""
     later: set[str] = set()
     counts = {5, 6, 7}
     if release < (6, 2):
@@ -88,7 +88,7 @@ def dialect(release: tuple[int, ...]) -> Dialect:
 
 
 def library_of(options: Options, release: tuple[int, ...]) -> str:
-    """The library of time zones that is asked for, or another that this release works with."""
+    """Return the requested time zone library, or a substitute that this release supports."""
     library = options.zones
     if library == "zoneinfo" and release < (6, 1):
         library = "pytz"
@@ -100,14 +100,14 @@ def library_of(options: Options, release: tuple[int, ...]) -> str:
 
 
 def error_of(package: Any, name: str, otherwise: type[Exception]) -> type[Exception]:
-    """A documented error; old releases have it in their one module alone."""
+    """Return a documented error class, which old releases do not export from the package."""
     module = sys.modules[package.croniter.__module__]
     found: type[Exception] = getattr(module, name, otherwise)
     return found
 
 
 class _Adapter:
-    """Knows what the release has: parameters, errors, zones."""
+    """A wrapper that uses the parameters, errors and time zones that the installed release has."""
 
     def __init__(self, package: Any) -> None:
         self.release = release_of("croniter")
@@ -119,7 +119,7 @@ class _Adapter:
         self.strict = is_valid is not None and "strict" in parameters_of(is_valid)
 
     def build(self, text: str, start: Any, options: Options, **more: Any) -> Any:
-        """An iterator. Refused: the documented errors."""
+        """Build an iterator. Raise Refused for the package's documented errors."""
         wanted = {
             "start_time": start,
             "day_or": options.day_or,
@@ -130,7 +130,7 @@ class _Adapter:
             **({"max_years_between_matches": options.max_years} if options.max_years else {}),
             **more,
         }
-        random.seed(text)  # `R` draws: the same each time that a case is tried
+        random.seed(text)  # `R` terms are random and must expand the same way in a replay
         try:
             return self.croniter(text, **known_to(self.croniter.__init__, wanted))
         except self.refusals as refused:
@@ -140,7 +140,7 @@ class _Adapter:
             raise
 
     def accepts(self, text: str, options: Options) -> bool:
-        """Whether the constructor takes it."""
+        """Return whether the constructor accepts the expression."""
         try:
             self.build(text, datetime.datetime(2020, 1, 1), options)
         except Refused:
@@ -148,7 +148,7 @@ class _Adapter:
         return True
 
     def parse(self, text: str, options: Options) -> object:
-        """By the constructor, by `is_valid` and by `expand`: they must agree."""
+        """Parse an expression with the constructor, `is_valid` and `expand`, which must agree."""
         accepted = self.accepts(text, options)
         wanted: dict[str, Any] = {
             "hash_id": options.hash_id,
@@ -172,20 +172,21 @@ class _Adapter:
         return expand(text, **known_to(expand, wanted))
 
     def possible(self, text: str, options: Options) -> bool:
-        """By `is_valid` when it is strict."""
+        """Return the result of `is_valid` in strict mode."""
         wanted = {"hash_id": options.hash_id, "second_at_beginning": options.seconds_first}
         return bool(self.croniter.is_valid(text, strict=True, **wanted))
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Upwards."""
+        """Return the matches after the start."""
         return self.walk(question, "next")
 
     def preceding(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Downwards."""
+        """Return the matches before the start."""
         return self.walk(question, "prev")
 
     def walk(self, question: Question, way: str) -> tuple[datetime.datetime, ...]:
-        """The instants by the route that the question names, or by the plain one."""
+        """Return the matches in the direction `way`, using the call sequence that the query
+        names."""
         start = self.start(question)
         found = []
         try:
@@ -196,19 +197,19 @@ class _Adapter:
         return tuple(found)
 
     def start(self, question: Question) -> datetime.datetime:
-        """The start in a library of zones that the release works with."""
+        """Return the start time in a time zone library that the release supports."""
         return zones.moved(question.start, library_of(question.options, self.release))
 
     @staticmethod
     def result(moment: Any, start: datetime.datetime) -> datetime.datetime:
-        """A number of seconds as a time in the zone of the start."""
+        """Return a result as a datetime, converting a timestamp to the zone of the start."""
         if isinstance(moment, datetime.datetime):
             return moment
         found = datetime.datetime.fromtimestamp(0, _UTC) + datetime.timedelta(seconds=moment)
         return found.astimezone(start.tzinfo) if start.tzinfo else found.replace(tzinfo=None)
 
     def route(self, question: Question, start: datetime.datetime, way: str) -> Iterator[Any]:
-        """Instant after instant."""
+        """Return an iterator over the matches that uses the query's call sequence, if supported."""
         options = question.options
         wanted: type = float if options.floats else datetime.datetime
         backwards = way == "prev"
@@ -238,7 +239,7 @@ class _Adapter:
         return self.plain(made, way, wanted, options.route)
 
     def plain(self, made: Any, way: str, wanted: type, route: str) -> Iterator[Any]:
-        """`get_next` or `get_prev`; what it returns is the current instant then."""
+        """Yield results of `get_next` or `get_prev`. The route `turn` also checks `get_current`."""
         while True:
             found = getattr(made, f"get_{way}")(wanted)
             if route == "turn" and made.get_current(wanted) != found:
@@ -248,12 +249,13 @@ class _Adapter:
     def restarted(
         self, question: Question, start: datetime.datetime, way: str, wanted: type
     ) -> Iterator[Any]:
-        """One iterator made for elsewhere, told where to start in each call."""
+        """Yield matches from an iterator with a distant start, passing `start_time` in each
+        call."""
         made = self.elsewhere(question, start)
         if question.options.from_start:
             try:
                 getattr(made, f"get_{way}")(wanted, start_time=start)
-            except ValueError:  # documented: steps count from the start that it was made for
+            except ValueError:  # documented: with this option, the start cannot be changed
                 made = self.build(question.text, start, question.options)
                 yield from self.plain(made, way, wanted, "")
         current: Any = start
@@ -265,7 +267,8 @@ class _Adapter:
     def reset(
         self, question: Question, start: datetime.datetime, way: str, wanted: type
     ) -> Iterator[Any]:
-        """One iterator made for elsewhere that went the other way, and is set to the start."""
+        """Yield matches from an iterator that has moved the other way and is then set to the
+        start."""
         made = self.elsewhere(question, start)
         with contextlib.suppress(self.given_up):
             made.get_prev(wanted) if way == "next" else made.get_next(wanted)
@@ -276,7 +279,8 @@ class _Adapter:
     def peeked(
         self, question: Question, start: datetime.datetime, way: str, wanted: type
     ) -> Iterator[Any]:
-        """Each instant is looked at before the iterator moves to it."""
+        """Yield matches, checking that peeking with `update_current=False` gives the same
+        result."""
         made = self.build(question.text, start, question.options)
         step = getattr(made, f"get_{way}")
         while True:
@@ -287,12 +291,12 @@ class _Adapter:
             yield found
 
     def elsewhere(self, question: Question, start: datetime.datetime) -> Any:
-        """An iterator whose own start is years away."""
+        """Build an iterator whose start is years away from `start`."""
         far = start + _ELSEWHERE if start.year < 5000 else start - _ELSEWHERE
         return self.build(question.text, far, question.options)
 
     def matches(self, question: Question) -> bool:
-        """Whether the start is due, by `match`."""
+        """Return whether the start is due according to `croniter.match`."""
         options = question.options
         wanted = {"day_or": options.day_or, "second_at_beginning": options.seconds_first}
         match = self.croniter.match

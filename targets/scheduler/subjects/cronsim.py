@@ -1,4 +1,4 @@
-"""cronsim: its iterator in both directions, and the words it has for an expression."""
+"""The adapter for cronsim: its iterator in both directions, and its descriptions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.targets.scheduler.subjects.releases import check_length, parameter
 
 
 def subject() -> Cron:
-    """The installed release."""
+    """Return the subject for the installed release of cronsim."""
     import cronsim
 
     adapter = _Adapter(cronsim)
@@ -32,7 +32,7 @@ def subject() -> Cron:
 
 
 def dialect(release: tuple[int, ...]) -> Dialect:
-    """What this release says that it reads."""
+    """Return the dialect that a release documents."""
     later = set()
     counts = {5, 6} if release >= (2, 6) else {5}
     if release < (2, 5):
@@ -49,7 +49,7 @@ def dialect(release: tuple[int, ...]) -> Dialect:
 
 
 class _Adapter:
-    """Knows what the release has."""
+    """A wrapper that uses the features that the installed release has."""
 
     def __init__(self, package: Any) -> None:
         self.release = release_of("cronsim")
@@ -58,11 +58,11 @@ class _Adapter:
         self.error = getattr(package, "CronSimError", None) or package.cronsim.CronSimError
 
     def parse(self, text: str, _options: Options) -> object:
-        """By the constructor."""
+        """Parse an expression by calling the constructor."""
         return self.build(text, datetime.datetime(2020, 1, 1))
 
     def build(self, text: str, start: datetime.datetime, reverse: bool = False) -> Any:
-        """An iterator. Refused: CronSimError."""
+        """Build an iterator. Raise Refused for a CronSimError."""
         try:
             return self.make(text, start, reverse=True) if reverse else self.make(text, start)
         except self.error as refused:
@@ -72,19 +72,19 @@ class _Adapter:
             raise
 
     def walk(self, question: Question, reverse: bool) -> tuple[datetime.datetime, ...]:
-        """It stops by itself when nothing is found for 50 years."""
+        """Return the matches for a query. The iterator stops after 50 years without a match."""
         library = "pytz" if self.release < (2,) else "zoneinfo"
         made = self.build(question.text, zones.moved(question.start, library), reverse)
         return tuple(itertools.islice(made, question.count))
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Upwards."""
+        """Return the matches after the start."""
         return self.walk(question, reverse=False)
 
     def preceding(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Downwards."""
+        """Return the matches before the start."""
         return self.walk(question, reverse=True)
 
     def explain(self, text: str, _wording: object) -> str:
-        """Words in English."""
+        """Return the English description of an expression."""
         return str(self.build(text, datetime.datetime(2020, 1, 1)).explain())

@@ -1,4 +1,4 @@
-"""The farm's own scheduler: its expressions, in UTC and in every zone."""
+"""The adapter for the cron expressions of the reference scheduler, in any time zone."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _UTC: Final = datetime.UTC
 
 
 def subject() -> Cron:
-    """The reference, with the fault that is planted in this process."""
+    """Return the reference subject, with the bug that is injected into this process, if any."""
     adapter = _Adapter(planted())
     return Cron(
         name="reference",
@@ -30,24 +30,24 @@ def subject() -> Cron:
 
 
 class _Adapter:
-    """One schedule for each question."""
+    """A wrapper that builds a new schedule for each query."""
 
     def __init__(self, faulty: frozenset[str]) -> None:
         self.faulty = faulty
 
     def build(self, text: str, zone: datetime.tzinfo = _UTC) -> cron.Schedule:
-        """Refused: CronError."""
+        """Build a schedule. Raise Refused for a CronError."""
         try:
             return cron.Schedule(text, zone, self.faulty)
         except CronError as refused:
             raise Refused(str(refused)) from refused
 
     def parse(self, text: str, _options: Options) -> object:
-        """By making a schedule."""
+        """Parse an expression by building its schedule."""
         return self.build(text)
 
     def walk(self, question: Question, upwards: bool) -> tuple[datetime.datetime, ...]:
-        """Step by step from the start."""
+        """Return consecutive matches from the start, forward or backward."""
         zone = question.start.tzinfo
         schedule = self.build(question.text, zone or _UTC)
         at = question.start if zone else question.start.replace(tzinfo=_UTC)
@@ -61,15 +61,15 @@ class _Adapter:
         return tuple(found)
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Upwards."""
+        """Return the matches after the start."""
         return self.walk(question, upwards=True)
 
     def preceding(self, question: Question) -> tuple[datetime.datetime, ...]:
-        """Downwards."""
+        """Return the matches before the start."""
         return self.walk(question, upwards=False)
 
     def matches(self, question: Question) -> bool:
-        """Whether the start is due, to the second."""
+        """Return whether the start is due, to the second."""
         zone = question.start.tzinfo
         schedule = self.build(question.text, zone or _UTC)
         return schedule.matches(question.start if zone else question.start.replace(tzinfo=_UTC))

@@ -1,4 +1,4 @@
-"""Which release of a package is here, and which parameters its functions have."""
+"""Inspects the installed version of a package and the parameters of its functions."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ _TOO_LONG: Final = "for integer string conversion"
 
 
 def release_of(package: str) -> tuple[int, ...]:
-    """The numbers of a version: `(3, 9, 1)` for `3.9.1.post1`."""
+    """Return the installed version as numbers, such as `(3, 9, 1)` for `3.9.1.post1`."""
     found = re.match(r"\d+(?:\.\d+)*", importlib.metadata.version(package))
     return tuple(map(int, found[0].split("."))) if found else ()
 
 
 def parameters_of(function: Callable[..., Any]) -> frozenset[str]:
-    """The names of its parameters; a method's own object may be among them."""
+    """Return the parameter names of a function, which may include `self`."""
     return _parameters_of(getattr(function, "__func__", function))
 
 
@@ -31,15 +31,16 @@ def _parameters_of(function: Callable[..., Any]) -> frozenset[str]:
 
 
 def check_length(error: ValueError) -> None:
-    """A Violation if a number has more digits than Python's `int` takes: a bug of its own.
+    """Raise a violation if the error comes from Python's limit on the digits of an `int`.
 
-    It comes from the same line as other ValueErrors, which it would hide.
+    That bug needs its own crash ID. It is raised from the same line as other ValueErrors and would
+    hide them.
     """
     if _TOO_LONG in str(error):
         raise Violation("parse: a number of thousands of digits has no documented error") from error
 
 
 def known_to(function: Callable[..., Any], wanted: Mapping[str, Any]) -> dict[str, Any]:
-    """Of the arguments `wanted`, those that this release of the function has."""
+    """Return the keyword arguments in `wanted` that this release of the function accepts."""
     names = parameters_of(function)
     return {name: value for name, value in wanted.items() if name in names}

@@ -1,4 +1,4 @@
-"""The same time zone in the libraries that packages of different ages work with."""
+"""Converts time zones between `zoneinfo`, `pytz` and `dateutil`, as different releases require."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from typing import Any
 
 @functools.lru_cache(maxsize=8)
 def has(library: str) -> bool:
-    """Whether it is installed beside the subject."""
+    """Return whether the library is installed in the subject's environment."""
     return importlib.util.find_spec(library.partition(".")[0]) is not None
 
 
 def key_of(moment: datetime.datetime) -> str:
-    """The name of a moment's zone; empty: it has none."""
+    """Return the name of a time's zone, or an empty string if it has none."""
     zone = moment.tzinfo
     return zone.key if isinstance(zone, zoneinfo.ZoneInfo) and zone.key else ""
 
 
 @functools.lru_cache(maxsize=256)
 def zone_in(library: str, key: str) -> Any:
-    """The zone of this name as an object of `zoneinfo`, `pytz` or `dateutil`."""
+    """Return the named time zone as an object of `zoneinfo`, `pytz` or `dateutil`."""
     match library:
         case "pytz":
             import pytz
@@ -38,7 +38,10 @@ def zone_in(library: str, key: str) -> Any:
 
 
 def moved(moment: datetime.datetime, library: str) -> datetime.datetime:
-    """The same instant in a zone of that library; without a zone it stays as it is."""
+    """Return the same instant with a zone object of `library`.
+
+    A naive time is returned unchanged.
+    """
     key = key_of(moment)
     if not key or library == "zoneinfo":
         return moment
