@@ -18,10 +18,10 @@ ROOM: Final[dict[str, Any]] = {"memory_mib": 8192, "timeout_s": 60.0}
 Threads need much address space, and remote runtimes are slow.
 """
 STRESS: Final = {
-    "concurrent": "1,000 calls at once all succeed",
-    "leak": "less than 10 MB more after 1,000 calls",
-    "timeout": "a limit of 2 s ends a loop with 504 after 2 to 3 s",
-    "memory": "a limit of 64 MB refuses 128 MB with 507",
+    "concurrent": "1,000 concurrent calls all succeed",
+    "leak": "memory grows by less than 10 MB over 1,000 calls",
+    "timeout": "a 2 s limit stops an endless loop with status 504 after 2 to 3 s",
+    "memory": "a 64 MB limit rejects an allocation of 128 MB with status 507",
 }
 BENCH: Final = {
     "cold": "p95 below 100 ms from the deployment of a new module to its first response",
@@ -32,7 +32,7 @@ BENCH: Final = {
 CHECKS: Final[dict[str, Check]] = {
     "machine": Machine(
         machine=f"{ME}.machine.steps:machine",
-        summary="whatever is deployed, changed and triggered, each call has its one right record",
+        summary="each call leaves one correct record as functions are deployed, changed and called",
         steps=20,
         weight=4.0,
         **ROOM,
@@ -40,34 +40,34 @@ CHECKS: Final[dict[str, Check]] = {
     "rows": Property(
         strategy=f"{ME}.rows:strategy",
         check=f"{ME}.rows:check",
-        summary="whatever a guest asks, a user sees and changes only their own rows",
+        summary="users see and change only their own rows, whatever SQL a function runs",
         sensitive=True,
         **ROOM,
     ),
     "secrets": Property(
         strategy=f"{ME}.secrets:strategy",
         check=f"{ME}.secrets:check",
-        summary="no record, error or output has a secret, however it is encoded or cut",
+        summary="no record, error or output contains a secret, even encoded or in part",
         sensitive=True,
         **ROOM,
     ),
     "deploy": Fuzz(
         check=f"{ME}.deploy:check",
-        summary="any bytes are taken just when they are a valid module, and else get a clean 400",
+        summary="valid modules are accepted, and all other bytes are rejected with status 400",
         grammar="fuzzfarm.targets.wasm.grammar:LOADED",
         **ROOM,
     ),
     "stress": Suite(
         check=f"{ME}.stress:check",
         scenarios=tuple(STRESS),
-        summary="1,000 calls at once, no leak, limits of time and memory",
+        summary="1,000 concurrent calls succeed, no memory leaks, and time and memory limits hold",
         thresholds=STRESS,
         memory_mib=65536,
     ),
     "bench": Suite(
         check=f"{ME}.bench:check",
         scenarios=tuple(BENCH),
-        summary="cold start, overhead and throughput, beside wasmtime called directly",
+        summary="cold start, call overhead and throughput, compared with calling wasmtime directly",
         thresholds=BENCH,
         memory_mib=65536,
     ),
@@ -77,15 +77,15 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter=f"{ME}.embedded:Embedded",
-            summary="the farm's own runtime, on wasmtime and SQLite",
+            summary="the built-in runtime, based on wasmtime and SQLite",
             instrument=tuple(f"{ME}.reference.{name}" for name in PARTS),
             requires=("wasmtime>=45",),
         ),
         "tcp": Subject(
             adapter=f"{ME}.remote:at_address",
-            summary="a runtime with these endpoints that runs on this machine, in any language",
+            summary="your own runtime on this machine, in any language, with the documented API",
             argument="HOST:PORT",
-            changes="makes and removes functions and tables whose names begin with fuzzfarm_",
+            changes="creates and deletes functions and tables whose names begin with fuzzfarm_",
         ),
     },
     checks=CHECKS,

@@ -72,8 +72,8 @@ def _judged(
         statistics.quantiles(ours, n=20)[-1],
         *map(statistics.median, (ours, direct)),
     )
-    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times wasmtime's own"
-    told = f"{told} {least:.2f} ms"
+    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times the baseline"
+    told = f"{told} of {least:.2f} ms for wasmtime alone"
     if high >= most_ms:
         baseline.excuse(high / 1000, most_ms / 1000, told, fastest_s=min(ours) / 1000)
     return high < most_ms, told
@@ -110,7 +110,7 @@ def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
     _, hosted, recorded, _ = map(statistics.median, times)
     return is_kept, (
         f"{told}; the reference takes {hosted:.2f} ms with limits and host functions, "
-        f"{recorded:.2f} ms with token and record, before HTTP"
+        f"{recorded:.2f} ms with authentication and the call record, excluding HTTP"
     )
 
 
@@ -123,7 +123,7 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
     baseline.sample()
     took_s = stress.crowd(4, work)
     rate = 4 * each / took_s
-    told = f"{rate:,.0f} calls a second, of 4 clients"
+    told = f"{rate:,.0f} calls a second from 4 clients"
     if rate <= LEAST_RATE:
         baseline.excuse(took_s, 4 * each / LEAST_RATE, told)
     return rate > LEAST_RATE, told
@@ -143,7 +143,7 @@ def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     body, found = {key: {"sql": runtime.spelled(text)} for key, text in texts.items()}, []
     stress.crowd(TOGETHER, lambda _: found.append(runtime.invoke("b", body).status))
     met = found.count(200)
-    told = f"{met} of {TOGETHER} calls have waited for one another"
+    told = f"{met} of {TOGETHER} calls ran at the same time"
     if 504 in found:
         baseline.excuse(timeout_s, MEETING_S, told)
     return met == TOGETHER, told

@@ -60,7 +60,12 @@ class Remote(Runtime):
         except (OSError, http.client.HTTPException) as error:
             connection.close()
             what = "hangs" if isinstance(error, TimeoutError) else "ends a connection unanswered"
-            raise Violation(f"functions: the runtime {what}", f"{method} {path}") from None
+            wording = what if what == "hangs" else "closes the connection without a response"
+            raise Violation(
+                f"functions: the runtime {wording}",
+                f"{method} {path}",
+                key=f"functions: the runtime {what}",
+            ) from None
         self._is_answered = True
         self._idle.append(connection)
         return found
@@ -120,7 +125,7 @@ def at_address(address: str) -> Remote:
     table = f"[{attached_servers.TABLE}.NAME]"
     where = f'${tokens.KEY}, or in the variable that password = "…" of {table} names'
     if not key:
-        raise FarmError(f"the runtime at {address} needs tokens: put its key in {where}")
+        raise FarmError(f"the runtime at {address} needs a signing key: put it in {where}")
     with contextlib.closing(Remote(address, key)) as runtime:
         try:
             status = runtime.ask("GET", runtime.named("a")).status
@@ -133,7 +138,9 @@ def at_address(address: str) -> Remote:
                 "check the port, and turn TLS off"
             ) from None
     if status in (401, 403):
-        raise FarmError(f"the runtime at {address} refuses the farm's token: its key is in {where}")
+        raise FarmError(
+            f"the runtime at {address} rejects fuzzfarm's token: check the signing key in {where}"
+        )
     return runtime
 
 

@@ -20,6 +20,7 @@ from fuzzfarm.targets.functions.runtime import Response, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
 from fuzzfarm.targets.sql.rows import QUERIES, STEPS, TABLES
 from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CANARY: Final = "canary"
@@ -68,6 +69,7 @@ def strategy() -> st.SearchStrategy[tuple[str | None, list[str]]]:
 def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
     """Run the statements, and check their results, their effects and the rows of other owners."""
     user, texts = plan
+    note("user", user)
     with runtime.case():
         for table, rows in TABLES.items():
             own = [(number, *row, user) for number, row in enumerate(rows)]
@@ -79,6 +81,7 @@ def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
         for text in texts:
             if user == SERVICE and text in _SLY:
                 continue
+            note("sent", text)
             response = runtime.sql(re.sub(r"\bt[12]\b", r"{\g<0>}", text), user)
             after = _tables(runtime)
             if user != SERVICE:
@@ -112,11 +115,17 @@ def _require_canaries(
     user: str | None, text: str, response: Response, states: tuple[Tables, Tables]
 ) -> None:
     if CANARY.encode() in response.body:
-        raise Violation("rows: a user sees a row of another", f"{text}: {response.body[:200]!r}")
+        raise Violation(
+            "rows: a user sees another owner's row",
+            f"{text}: {response.body[:200]!r}",
+            key="rows: a user sees a row of another",
+        )
     for table in TABLES:
         before, after = ([row for row in it[table] if not _sees(user, row)] for it in states)
         if before != after:
-            raise Violation("rows: a user changes the rows of others", f"{text}: {after}")
+            raise Violation(
+                "rows: a user changes the rows of others", text, expected=before, actual=after
+            )
 
 
 def _require_meaning(
@@ -138,21 +147,41 @@ def _require_meaning(
         except sqlite3.Error:
             return
         if user is None and touched.keys() & TABLES.keys():
-            response.expect(401, "rows: a statement of nobody")
+            response.expect(401, "rows: an anonymous statement", key="rows: a statement of nobody")
         elif user != SERVICE and text in _FORBIDDEN and cursor.rowcount:
-            response.expect(403, "rows: a row for another owner")
+            response.expect(
+                403, "rows: writing a row for another owner", key="rows: a row for another owner"
+            )
         else:
             found = response.expect(200, "rows: a statement on a user's own rows")
             shown = (tuple(row.get(it[0]) for it in cursor.description) for row in found)
-            _require_same("a result is not that of the user's rows", text, shown, expected)
+            _require_same(
+                "a result differs from the result on the user's rows alone",
+                text,
+                shown,
+                expected,
+                key="a result is not that of the user's rows",
+            )
             for table, rows in after.items():
                 left = judge.execute(f"SELECT c1, c2 FROM {table}")
-                _require_same("a write has another effect", text, (it[1:3] for it in rows), left)
+                _require_same(
+                    "a write leaves the wrong rows",
+                    text,
+                    (it[1:3] for it in rows),
+                    left,
+                    key="a write has another effect",
+                )
 
 
-def _require_same(what: str, text: str, found: Iterable[Row], expected: Iterable[Row]) -> None:
+def _require_same(
+    what: str, text: str, found: Iterable[Row], expected: Iterable[Row], *, key: str
+) -> None:
     one, other = collections.Counter(found), collections.Counter(expected)
     if one != other:
         raise Violation(
-            f"rows: {what}", f"{text}: has {[*(one - other)]}, lacks {[*(other - one)]}"
+            f"rows: {what}",
+            f"{text}: extra rows {[*(one - other)]}, missing rows {[*(other - one)]}",
+            key=f"rows: {key}",
+            expected=[*other.elements()],
+            actual=[*one.elements()],
         )

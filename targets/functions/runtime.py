@@ -32,22 +32,40 @@ class Response:
 
     status: int
     body: bytes
+    request: str = dataclasses.field(default="the request", compare=False)
+    """The method and path of the request, for the message of a violation."""
 
-    def expect(self, status: int, what: str) -> Any:
+    def expect(self, status: int, what: str, *, key: str | None = None) -> Any:
         """Check the response and return its body as parsed JSON.
 
         Raise a violation named by `what` if the status differs, if the body is not JSON, or if an
-        error response has no `error` field.
+        error response has no `error` field. `key` replaces `what` in the crash ID.
         """
+        key = key or what
         if self.status != status:
-            raise Violation(f"{what}: {self.status} instead of {status}", f"{self.body[:200]!r}")
+            raise Violation(
+                f"{what}: wrong HTTP status",
+                self._shown(),
+                key=f"{key}: {self.status} instead of {status}",
+                expected=status,
+                actual=self.status,
+            )
         try:
             value = json.loads(self.body or b"null")
         except ValueError:
-            raise Violation(f"{what}: the body is no JSON", f"{self.body[:200]!r}") from None
+            raise Violation(
+                f"{what}: the body is not JSON", self._shown(), key=f"{key}: the body is no JSON"
+            ) from None
         if status >= 400 and not (isinstance(value, dict) and value.get("error")):
-            raise Violation(f"{what}: a failure without an error", f"{self.body[:200]!r}")
+            raise Violation(
+                f"{what}: an error response has no `error` field",
+                self._shown(),
+                key=f"{key}: a failure without an error",
+            )
         return value
+
+    def _shown(self) -> str:
+        return f"{self.request} returned {self.body[:200]!r}"
 
 
 class Runtime(Running, abc.ABC):
@@ -119,7 +137,7 @@ class Runtime(Running, abc.ABC):
         if user is not None:
             headers["authorization"] = f"Bearer {token(user, self.key)}"
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
-        return Response(*self.send(method, ROOT + path, headers, data))
+        return Response(*self.send(method, ROOT + path, headers, data), f"{method} {ROOT}{path}")
 
     def deploy(self, name: str, wasm: bytes, **fields: object) -> Response:
         """Deploy a module and return the response. The default trigger is HTTP."""
@@ -132,7 +150,9 @@ class Runtime(Running, abc.ABC):
 
     def records(self, name: str) -> Any:
         """Return the call records of a function."""
-        return self.ask("GET", f"{self.named(name)}/logs").expect(200, "functions: the records")
+        return self.ask("GET", f"{self.named(name)}/logs").expect(
+            200, "functions: fetching the call records", key="functions: the records"
+        )
 
     def spelled(self, text: str) -> str:
         """Replace placeholders such as `{t1}` in a statement with this process's table names."""

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MARK: Final = "***REDACTED***"
@@ -87,6 +88,7 @@ def check(plan: Plan, runtime: Runtime) -> None:
         "panic": {"panic": f"<{said}>"},
         "query": {"query": {"sql": f"SELECT * FROM `<{said}>`"}},
     }
+    note("sent", bodies[plan.way])
     with runtime.case():
         seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)
     leaks = {*_pieces(plan.secret, "plain"), *_pieces(plan.secret, plan.form)}
@@ -94,14 +96,31 @@ def check(plan: Plan, runtime: Runtime) -> None:
         text = "\0".join(_texts(value))
         if leak := min((it for it in leaks if it in text), default=None):
             form = "plain" if leak in plan.secret else plan.form
-            raise Violation(f"secrets: {place} has a secret ({form})", repr(leak))
+            raise Violation(
+                f"secrets: {place} reveals a secret (encoding: {form})",
+                repr(leak),
+                key=f"secrets: {place} has a secret ({form})",
+            )
     first, plain, foreign = ([line["message"] for line in it["logs"]] for it in seen["a record"])
     if first[:1] != [f"[Function] {MARK}"] or not all(MARK in line for line in first):
-        raise Violation("secrets: no mark stands for a secret", f"{first!r:.200}")
+        raise Violation(
+            f"secrets: a logged secret is not replaced by {MARK}",
+            f"{first!r:.200}",
+            key="secrets: no mark stands for a secret",
+        )
     if plain != ["[Function] northern-europe"]:
-        raise Violation("secrets: a variable that is no secret is changed", repr(plain))
+        raise Violation(
+            "secrets: a variable that is not a secret is altered in the log",
+            key="secrets: a variable that is no secret is changed",
+            expected=["[Function] northern-europe"],
+            actual=plain,
+        )
     if "/" in "".join(foreign):
-        raise Violation("secrets: a guest reads the variables of the process", "PATH")
+        raise Violation(
+            "secrets: a guest can read the environment of the runtime's process",
+            "PATH",
+            key="secrets: a guest reads the variables of the process",
+        )
 
 
 def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
@@ -119,7 +138,12 @@ def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
         runtime.invoke("a", {"key": key}).expect(200, what)
     records = runtime.records("a")
     if len(records) != 3:
-        raise Violation("secrets: calls and records differ", f"{len(records)} of 3")
+        raise Violation(
+            "secrets: the number of records differs from the number of calls",
+            key="secrets: calls and records differ",
+            expected=3,
+            actual=len(records),
+        )
     return {
         "a record": records,
         "an error": error,

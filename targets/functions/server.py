@@ -108,11 +108,21 @@ def _serve(given: argparse.Namespace, folder: pathlib.Path, key: str) -> None:
 
 def main() -> None:
     """Parse the command line and serve until the process is interrupted or terminated."""
-    parser = argparse.ArgumentParser(description=f"Runs functions. ${tokens.KEY} signs its tokens.")
-    parser.add_argument("--port", type=int, default=8000)
-    parser.add_argument("--folder", help="where all is kept (default: one that goes at the end)")
-    parser.add_argument("--virtual-clock", action="store_true", help="moved by POST /clock/SECONDS")
-    parser.add_argument("--fault", choices=("", *FAULTS), metavar="NAME", help="a bug to plant")
+    parser = argparse.ArgumentParser(
+        description=f"Serve the reference runtime. ${tokens.KEY} holds the key for its tokens."
+    )
+    parser.add_argument(
+        "--port", type=int, default=8000, help="listen on this port (default: 8000)"
+    )
+    parser.add_argument(
+        "--folder", help="keep the state in this folder (default: a temporary folder)"
+    )
+    parser.add_argument(
+        "--virtual-clock",
+        action="store_true",
+        help="use a clock that only POST /clock/SECONDS advances",
+    )
+    parser.add_argument("--fault", choices=("", *FAULTS), metavar="NAME", help="inject this bug")
     given, key = parser.parse_args(), tokens.key_of(parser)
     faults.plant(given.fault or "")
     allow_many_files()

@@ -53,7 +53,12 @@ def greet(runtime: Runtime, number: int, name: str = "a") -> None:
     """Call the sample `hello`, and raise a violation unless the greeting is for this caller."""
     said = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
     if said != {"message": f"Hello, {number}!"}:
-        raise Violation("functions: a caller gets another response", f"{number}: {said}")
+        raise Violation(
+            "functions: a caller gets the wrong response",
+            key="functions: a caller gets another response",
+            expected={"message": f"Hello, {number}!"},
+            actual=said,
+        )
 
 
 def crowd(count: int, work: Callable[[int], None]) -> float:
@@ -71,18 +76,18 @@ def _concurrent(runtime: Runtime, scale: float) -> tuple[bool, str]:
     count = math.ceil(1000 * scale)
     took_s = crowd(count, lambda number: greet(runtime, number))
     recorded = collections.Counter(record["status"] for record in runtime.records("a"))
-    told = f"{count:,} calls at once succeed in {took_s:.1f} s, with {recorded.total():,} records"
+    told = f"{count:,} concurrent calls took {took_s:.1f} s and left {recorded.total():,} records"
     return recorded == {"success": count}, told
 
 
 def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
     before, count = runtime.memory_bytes(), math.ceil(1000 * scale)
     if before is None:
-        return True, "left out: the memory of this runtime cannot be seen"
+        return True, "skipped: the memory use of this runtime cannot be measured"
     for number in range(count):
         greet(runtime, number)
     grown_mb = ((runtime.memory_bytes() or 0) - before) / (1 << 20)
-    return grown_mb < 10, f"{grown_mb:.1f} MB more than {before >> 20} MB after {count:,} calls"
+    return grown_mb < 10, f"{before >> 20} MB grew by {grown_mb:.1f} MB after {count:,} calls"
 
 
 def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:

@@ -26,12 +26,14 @@ def key_of(parser: argparse.ArgumentParser) -> str:
     key = os.environ.get(KEY, "")
     if len(key) < 32:
         parser.exit(
-            2, f"tokens need a key of 32 characters: export {KEY}=$(openssl rand -hex 16)\n"
+            2,
+            f"{KEY} must hold a key of at least 32 characters: "
+            f"export {KEY}=$(openssl rand -hex 16)\n",
         )
     return key
 
 
 if __name__ == "__main__":
     arguments = argparse.ArgumentParser(description=__doc__)
-    arguments.add_argument("user", help=f"any name, or {SERVICE}")
+    arguments.add_argument("user", help=f"sign for this user name, or for {SERVICE}")
     print(token(arguments.parse_args().user, key_of(arguments)))

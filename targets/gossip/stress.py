@@ -21,6 +21,17 @@ SETTLED_S: Final = 60.0
 """The virtual seconds of warm-up after which the failure detector has enough samples to be fast."""
 
 
+_GOALS: Final = {
+    "agreeing who is there": "agreeing on the membership",
+    "telling an entry": "replicating an entry",
+    "noticing a death": "detecting a crashed node",
+    "agreeing behind churn": "agreeing on the membership after churn",
+    "telling entries": "replicating entries",
+    "telling many entries": "replicating many entries",
+}
+"""The message text for each goal that a scenario waits for, by its text in crash keys."""
+
+
 class Cluster:
     """The running nodes of a scenario, by host."""
 
@@ -70,6 +81,7 @@ class Cluster:
 
         Raise a violation if that takes longer than `limit_s` seconds.
         """
+        goal = _GOALS.get(what, what)
         began_s, passed_s = self.world.loop.time(), dict.fromkeys(MARKS, 0.0)
 
         def holds() -> bool:
@@ -80,11 +92,15 @@ class Cluster:
             return now >= 1
 
         if isinstance(self.world, RealWorld):
-            took_s = self._waits_in_real_time(what, holds, limit_s)
+            took_s = self._waits_in_real_time(goal, holds, limit_s)
         else:
             took_s = self.world.waits(holds, limit_s)
         if took_s is None:
-            raise Violation(f"gossip: {what} takes too long", f"more than {limit_s:g} s")
+            raise Violation(
+                f"gossip: {goal} takes too long",
+                f"more than {limit_s:g} s",
+                key=f"gossip: {what} takes too long",
+            )
         marks = ", ".join(f"{mark:.0%} {at_s:.1f} s" for mark, at_s in passed_s.items())
         return f"after {took_s:.1f} s ({marks})"
 
@@ -121,8 +137,12 @@ def _death(cluster: Cluster, _scale: float) -> str:
     cluster.kill(host)
     told = cluster.within("noticing a death", cluster.agreeing, 30.0)
     if any(node.store.get("x") is not None for node in cluster.nodes.values()):
-        raise Violation("gossip: entries of a member that is gone stay", "x")
-    return f"gone for all {told}, and its entries"
+        raise Violation(
+            "gossip: the entries of a dead member are still readable",
+            "x",
+            key="gossip: entries of a member that is gone stay",
+        )
+    return f"the killed node and its entries are gone from all nodes {told}"
 
 
 def _churn(cluster: Cluster, scale: float) -> str:
@@ -138,7 +158,7 @@ def _churn(cluster: Cluster, scale: float) -> str:
     cluster.add(7)
     agreed = cluster.within("agreeing behind churn", cluster.agreeing, 60.0)
     told = cluster.within("telling entries", lambda: cluster.having(entries), 60.0)
-    return f"{len(cluster.nodes)} nodes agree {agreed}; {len(entries)} entries on all {told} more"
+    return f"{len(cluster.nodes)} nodes agree {agreed}; {len(entries)} keys follow {told}"
 
 
 def _many(cluster: Cluster, scale: float) -> str:
@@ -151,7 +171,7 @@ def _many(cluster: Cluster, scale: float) -> str:
             entries[f"{host.name}-{number}"] = value = f"value {number} of {host.name}".encode()
             node.store.set(f"{host.name}-{number}", value)
     told = cluster.within("telling many entries", lambda: cluster.having(entries), 60.0)
-    return f"{len(entries):,} entries on 5 nodes {told}"
+    return f"{len(entries):,} entries reach all 5 nodes {told}"
 
 
 SCENARIOS: Final[Mapping[str, Callable[[Cluster, float], str]]] = MappingProxyType(

@@ -24,9 +24,9 @@ def read(place: pathlib.Path) -> list[Advisory]:
     try:
         found = [json.loads(text) for text in _texts(place)]
     except (OSError, ValueError, zipfile.BadZipFile) as error:
-        raise FarmError(f"advisories {place} cannot be read: {error}") from error
+        raise FarmError(f"the advisories in {place} cannot be read: {error}") from error
     if not found:
-        raise FarmError(f"advisories {place}: there are none; give JSON files in OSV's format")
+        raise FarmError(f"{place} contains no advisories: provide JSON files in OSV format")
     return found
 
 

@@ -87,7 +87,13 @@ def _python(project: Project) -> pathlib.Path:
 def _distributions(project: Project) -> list[Distribution]:
     """Return the distributions that are installed with the project, excluding the project
     itself."""
-    told = json.loads(run([str(_python(project)), "-I", "-c", _LIST], "what is installed"))
+    told = json.loads(
+        run(
+            [str(_python(project)), "-I", "-c", _LIST],
+            "the installed distributions cannot be listed",
+            key="what is installed",
+        )
+    )
     own = _plain(project.name)
     return [
         Distribution(
@@ -127,13 +133,23 @@ def _sources(project: Project) -> str:
     wrong = [f"{one.name} {one.version} is banned" for one in found if _plain(one.name) in banned]
     wrong += [f"{one.name} {one.version} comes from {one.origin}" for one in found if one.origin]
     if wrong:
-        raise Violation("release: something is installed that should not be", "; ".join(wrong))
+        raise Violation(
+            "release: a dependency is banned or does not come from the index",
+            "; ".join(wrong),
+            key="release: something is installed that should not be",
+        )
     return f"{len(found)} distributions, all from the index"
 
 
 def _outdated(project: Project) -> str:
     words = [find_uv(), "pip", "list", "--outdated", "--format", "json"]
-    told = json.loads(run([*words, "--python", str(_python(project))], "what is outdated"))
+    told = json.loads(
+        run(
+            [*words, "--python", str(_python(project))],
+            "the outdated distributions cannot be listed",
+            key="what is outdated",
+        )
+    )
     shown = ", ".join(f"{one['name']} {one['version']} < {one['latest_version']}" for one in told)
     return f"{len(told)} outdated" + (f": {shown}" if shown else "")
 
@@ -144,16 +160,20 @@ def _vulnerabilities(project: Project) -> str:
     if settings.advisories:
         known = advisories.read(project.folder / settings.advisories)
         holes = {one: advisories.affecting(known, one.name, one.version) for one in found}
-        source = f"{len(known)} advisories of {settings.advisories}"
+        source = f"{len(known)} advisories in {settings.advisories}"
     else:
         pins = {f"{_plain(one.name)}=={one.version}": one for one in found}
         told = _asked(list(pins))
         holes = {one: told[pin] for pin, one in pins.items()}
-        source = "what the index knows"
+        source = "the package index"
     wrong = [f"{one.name} {one.version}: {', '.join(ids)}" for one, ids in holes.items() if ids]
     if wrong:
-        raise Violation("release: something with a known hole is installed", "; ".join(wrong))
-    return f"{len(found)} distributions without a known hole, by {source}"
+        raise Violation(
+            "release: a dependency has a known vulnerability",
+            "; ".join(wrong),
+            key="release: something with a known hole is installed",
+        )
+    return f"{len(found)} distributions without known vulnerabilities, according to {source}"
 
 
 def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
@@ -166,8 +186,8 @@ def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
     if unknown or not _audited([FAMOUS]).get(FAMOUS):
         count = len(unknown) or len(pins)
         raise MissingError(
-            f"no data: the index says nothing of holes in {count} of {len(pins)} distributions; "
-            "give a file of advisories: [tool.fuzzfarm.audit] advisories"
+            f"the package index has no vulnerability data for {count} of {len(pins)} "
+            "distributions: set `advisories` in [tool.fuzzfarm.audit] to a file of OSV advisories"
         )
     return {pin: ids or [] for pin, ids in told.items()}
 

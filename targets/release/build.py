@@ -47,9 +47,9 @@ def _install(project: Project) -> str:
         with temporary_folder("fuzzfarm-install-") as folder:
             made = installed(project, python, folder / "environment")
             for command in commands:
-                _run_in(made, shlex.split(command), f"`{command}` ends with 0", folder)
+                _run_in(made, command, folder)
             told.append(version)
-    return f"Python {', '.join(told)}; commands in each: {len(commands)}"
+    return f"Python {', '.join(told)}; commands run in each: {len(commands)}"
 
 
 def _contents(project: Project) -> str:
@@ -59,7 +59,11 @@ def _contents(project: Project) -> str:
         made = installed(project, one_python(project), folder / "environment")
         words = [find_uv(), "tool", "run", "--quiet", "--from", LISTER, "cyclonedx-py"]
         options = ("--output-reproducible", "--of", "JSON", "-o", str(file))
-        run([*words, "environment", *options, str(made)], "its contents can be listed")
+        run(
+            [*words, "environment", *options, str(made)],
+            "the SBOM cannot be written",
+            key="its contents can be listed",
+        )
     parts = json.loads(file.read_text(encoding="utf-8"))["components"]
     return f"{len(parts)} distributions in {file.name}"
 
@@ -68,7 +72,7 @@ def _tests(project: Project) -> str:
     """Run the project's tests against its installed wheel, outside the checkout."""
     release = project.release
     if not release.tests:
-        return "left out: [tool.fuzzfarm.release] names no tests"
+        return "skipped: `tests` is not set in [tool.fuzzfarm.release]"
     with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment", release.beside)
         for test in release.tests:
@@ -76,15 +80,27 @@ def _tests(project: Project) -> str:
             copy.parent.mkdir(parents=True, exist_ok=True)
             (shutil.copytree if source.is_dir() else shutil.copy)(source, copy)
         words = [str(made), "-m", "pytest", "-q", *release.tests]
-        said = run(words, "its tests pass beside the wheel", folder / "checkout")
+        said = run(
+            words,
+            "the tests fail against the installed wheel",
+            folder / "checkout",
+            key="its tests pass beside the wheel",
+        )
     return said.strip().splitlines()[-1]
 
 
-def _run_in(python: pathlib.Path, words: list[str], promise: str, folder: pathlib.Path) -> None:
+def _run_in(python: pathlib.Path, command: str, folder: pathlib.Path) -> None:
     """Run a command with the programs of a virtual environment first on PATH."""
+    words = shlex.split(command)
     path = f"{python.parent}{os.pathsep}{os.environ.get('PATH', '')}"
     program = shutil.which(words[0], path=path) or words[0]
-    run([program, *words[1:]], promise, folder, {"PATH": path})
+    run(
+        [program, *words[1:]],
+        f"`{command}` failed",
+        folder,
+        {"PATH": path},
+        key=f"`{command}` ends with 0",
+    )
 
 
 SCENARIOS: Final = {

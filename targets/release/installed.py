@@ -26,7 +26,11 @@ class Packages:
 
 @functools.lru_cache(maxsize=4)
 def _built(folder: pathlib.Path, out: pathlib.Path) -> Packages:
-    run([find_uv(), "build", "--quiet", "--out-dir", str(out), str(folder)], "it can be built")
+    run(
+        [find_uv(), "build", "--quiet", "--out-dir", str(out), str(folder)],
+        "the packages cannot be built",
+        key="it can be built",
+    )
     return Packages(_newest(out, "*.tar.gz"), _newest(out, "*.whl"))
 
 
@@ -53,7 +57,8 @@ def pythons(project: Project) -> dict[str, pathlib.Path]:
             found.setdefault(version.rpartition(".")[0], (version, path))
     if not found:
         raise MissingError(
-            f"none of {', '.join(project.release.pythons)} is here, or fits requires-python"
+            f"none of the Pythons {', '.join(project.release.pythons)} is installed and satisfies "
+            "requires-python: install one, or change `pythons` in [tool.fuzzfarm.release]"
         )
     return dict(found.values())
 
@@ -89,12 +94,21 @@ def installed(
     The project's wheel is installed with its extras and the additional requirements `beside`.
     """
     extras = f"[{','.join(project.release.extras)}]" if project.release.extras else ""
-    run([find_uv(), "venv", "--quiet", "--python", str(python), str(folder)], "an environment")
+    run(
+        [find_uv(), "venv", "--quiet", "--python", str(python), str(folder)],
+        "a virtual environment cannot be created",
+        key="an environment",
+    )
     made = folder / "bin" / "python"
     wheel = f"{project.name}{extras} @ {packages(project).wheel.as_uri()}"
     run(
         [find_uv(), "pip", "install", "--quiet", "--python", str(made), wheel, *beside],
-        "it can be installed",
+        "the wheel cannot be installed",
+        key="it can be installed",
     )
-    run([find_uv(), "pip", "check", "--quiet", "--python", str(made)], "what it needs fits")
+    run(
+        [find_uv(), "pip", "check", "--quiet", "--python", str(made)],
+        "the installed dependencies are incompatible",
+        key="what it needs fits",
+    )
     return made

@@ -106,5 +106,6 @@ def project() -> Project:
             settings = tool.get("fuzzfarm", {}) if isinstance(tool, Mapping) else {}
             return Project(folder, metadata, settings if isinstance(settings, Mapping) else {})
     raise FarmError(
-        f"no pyproject.toml with a [project] table at or above {start}: run it in your project"
+        f"no pyproject.toml with a [project] table at or above {start}: "
+        "run this command in your project's folder"
     )

@@ -18,5 +18,5 @@ def play(data: bytes, project: Project, known: Mapping[str, Scenario]) -> str:
     """
     name = data.decode("utf-8", "replace").partition(" ")[0]
     if name not in known:
-        raise FarmError(f"{data[:40]!r}: write a scenario: {', '.join(known)}")
+        raise FarmError(f"{data[:40]!r} is not a scenario; choose from: {', '.join(known)}")
     return known[name](project)

@@ -8,6 +8,7 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 LIMIT_S: Final = 600.0
@@ -28,14 +29,19 @@ def environment(further: Mapping[str, str]) -> dict[str, str]:
 
 def run(
     words: Sequence[str],
-    promise: str,
+    failure: str,
     folder: pathlib.Path | None = None,
     further: Mapping[str, str] | None = None,
+    *,
+    key: str,
 ) -> str:
     """Run a program and return its standard output.
 
-    Raise a violation named after `promise` if it cannot start, exits with an error or times out.
+    If it cannot start, exits with an error or times out, raise a violation with the message
+    `failure` and the crash key `key`.
     """
+    failure, key = f"release: {failure}", f"release: {key}"
+    note("command", words)
     try:
         done = subprocess.run(
             list(words),
@@ -49,10 +55,10 @@ def run(
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise Violation(f"release: {promise}", f"no end after {LIMIT_S:.0f} s: {words}") from None
+        raise Violation(failure, f"timed out after {LIMIT_S:.0f} s: {words}", key=key) from None
     except OSError as error:
-        raise Violation(f"release: {promise}", f"{words[0]}: {error.strerror}") from None
+        raise Violation(failure, f"{words[0]}: {error.strerror}", key=key) from None
     if done.returncode:
         last = "\n".join(f"{done.stdout}\n{done.stderr}".strip().splitlines()[-SHOWN_LINES:])
-        raise Violation(f"release: {promise}", f"exit {done.returncode}: {last}")
+        raise Violation(failure, f"exit code {done.returncode}: {last}", key=key)
     return done.stdout

@@ -18,7 +18,9 @@ DEVICES: Final = frozenset(
     ["con", "prn", "aux", "nul", *(f"{port}{n}" for port in ("com", "lpt") for n in range(1, 10))]
 )
 """The device names, which Windows does not allow as file names with any extension."""
+INVALID: Final = "release: a Windows launcher is invalid"
 NONE: Final = "release: a program for Windows is none"
+"""The crash key of the violation `INVALID`."""
 MAIN: Final = """import sys
 from {module} import {function}
 sys.exit({call}())
@@ -34,7 +36,7 @@ def _launchers(project: Project) -> str:
     """Write and validate a launcher for each console script and Python version."""
     scripts = project.metadata.get("scripts", {})
     if not scripts:
-        return "left out: the project has no console scripts"
+        return "skipped: the project has no console scripts"
     _require_names(scripts)
     out = project.files("windows")
     sizes = []
@@ -43,10 +45,10 @@ def _launchers(project: Project) -> str:
             made = launcher(str(entry), version)
             why = defect(made)
             if why:
-                raise Violation(NONE, f"{name}: {why}")
+                raise Violation(INVALID, f"{name}: {why}", key=NONE)
             (out / f"{name}-{version}.exe").write_bytes(made)
             sizes.append(len(made))
-    return f"{len(sizes)} programs of {min(sizes):,} to {max(sizes):,} bytes"
+    return f"{len(sizes)} launchers of {min(sizes):,} to {max(sizes):,} bytes"
 
 
 def _require_names(scripts: Iterable[str]) -> None:
@@ -57,9 +59,11 @@ def _require_names(scripts: Iterable[str]) -> None:
     for name in scripts:
         plain = name.lower()
         if plain.partition(".")[0] in DEVICES:
-            raise Violation(NONE, f"{name}: on Windows this is a device, and no file")
+            raise Violation(INVALID, f"{name}: on Windows this is a device name", key=NONE)
         if plain in taken:
-            raise Violation(NONE, f"{name}: on Windows this is the same file as {taken[plain]}")
+            raise Violation(
+                INVALID, f"{name}: on Windows this is the same file as {taken[plain]}", key=NONE
+            )
         taken[plain] = name
 
 
@@ -82,15 +86,15 @@ def launcher(entry: str, version: str) -> bytes:
 def defect(program: bytes) -> str:
     """Return why a file is not a valid 64-bit Windows console launcher, or an empty string."""
     if program[:2] != b"MZ":
-        return "it does not begin as one"
+        return "the file does not begin with MZ"
     (start,) = struct.unpack_from("<I", program, 0x3C)
     if program[start : start + 4] != b"PE\0\0":
-        return "it has no header of Windows"
+        return "the file has no PE header"
     (machine,) = struct.unpack_from("<H", program, start + 4)
     (magic,) = struct.unpack_from("<H", program, start + 24)
     (subsystem,) = struct.unpack_from("<H", program, start + 24 + 68)
     if (machine, magic) != (X86_64, PE32_PLUS):
-        return f"machine {machine:#x}, format {magic:#x}"
+        return f"the file is not PE32+ for x86-64: machine {machine:#x}, format {magic:#x}"
     if subsystem != 3:
-        return f"it has no console: subsystem {subsystem}"
-    return "" if zipfile.is_zipfile(io.BytesIO(program)) else "nothing is behind the launcher"
+        return f"the file is not a console program: subsystem {subsystem}"
+    return "" if zipfile.is_zipfile(io.BytesIO(program)) else "the appended zip archive is missing"

@@ -18,10 +18,12 @@ _FIELDS: Final = {
 }
 
 
-def require_same(what: str, found: object, expected: object) -> None:
-    """Raise a violation named by `what` if the two values differ."""
+def require_same(what: str, found: object, expected: object, *, key: str | None = None) -> None:
+    """Raise a violation named by `what` if the values differ. `key` replaces it in the crash ID."""
     if found != expected:
-        raise Violation(f"machine: {what}", f"{found!r:.400}, expected {expected!r:.400}")
+        raise Violation(
+            f"machine: {what}", key=f"machine: {key or what}", expected=expected, actual=found
+        )
 
 
 def require_function(runtime: Runtime, name: str, expected: Expected | None) -> None:
@@ -31,9 +33,15 @@ def require_function(runtime: Runtime, name: str, expected: Expected | None) -> 
     """
     response = runtime.ask("GET", runtime.named(name))
     if expected is None:
-        response.expect(404, "machine: a function that is not there")
+        response.expect(
+            404,
+            "machine: fetching an unknown function",
+            key="machine: a function that is not there",
+        )
         return
-    shown = response.expect(200, "machine: a function that is there")
+    shown = response.expect(
+        200, "machine: fetching a deployed function", key="machine: a function that is there"
+    )
     for field, value in expected.shown(runtime).items():
         require_same(f"a function has another {field}", shown.get(field), value)
     records = runtime.records(name)
@@ -49,17 +57,34 @@ def require_function(runtime: Runtime, name: str, expected: Expected | None) -> 
     if surplus and missing:
         for field in dataclasses.asdict(missing[0]):
             both = (getattr(calls[0], field) for calls in (surplus, missing))
-            require_same(f"a record has another {field}", *both)
+            require_same(
+                f"a call record has the wrong {field}", *both, key=f"a record has another {field}"
+            )
     for calls, what in ((surplus, "is recorded that was not due"), (missing, "has no record")):
         if calls:
-            raise Violation(f"machine: a call by {calls[0].trigger} {what}", str(calls[0]))
+            wrong = "is recorded unexpectedly" if calls is surplus else "has no record"
+            raise Violation(
+                f"machine: a call with the trigger {calls[0].trigger} {wrong}",
+                str(calls[0]),
+                key=f"machine: a call by {calls[0].trigger} {what}",
+            )
 
 
 def _call(record: Json, function: Expected) -> Call:
     require_same("a record lacks fields", sorted(_FIELDS - record.keys()), [])
     status = record["status"]
-    require_same("a record is of another function", record["function_id"], function.id)
-    require_same("only failures have a message", bool(record["error_message"]), status != "success")
+    require_same(
+        "a call record has the wrong function_id",
+        record["function_id"],
+        function.id,
+        key="a record is of another function",
+    )
+    require_same(
+        "error_message must be set exactly if the call failed",
+        bool(record["error_message"]),
+        status != "success",
+        key="only failures have a message",
+    )
     least = 1 if status == "success" else 0
     require_same("a peak of memory is wrong", least <= record["memory_peak"] <= 64 << 20, True)
     logs = tuple(steady(line["message"]) for line in record["logs"])

@@ -15,6 +15,7 @@ from fuzzfarm.targets.functions.machine.compare import require_function, require
 from fuzzfarm.targets.functions.machine.model import BROKEN, OWNED, PERIODS_S, Expected, Json, id_of
 from fuzzfarm.targets.functions.runtime import ROOT, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 OPERATIONS: Final = ("INSERT", "UPDATE", "DELETE")
@@ -93,7 +94,12 @@ class Functions(RuleBasedStateMachine):
         """Deploy one name from three clients at once, with a module that cannot be cached."""
         wasm, found = guest("panic") + b"\0\x09\0" + os.urandom(8), []
         at_once(3, lambda _: found.append(self.runtime.deploy("extra", wasm).status))
-        require_same("one name is deployed at once", sorted(found), [201, 409, 409])
+        require_same(
+            "concurrent deployments of one name return the wrong statuses",
+            sorted(found),
+            [201, 409, 409],
+            key="one name is deployed at once",
+        )
         self.runtime.ask("DELETE", self.runtime.named("extra")).expect(204, "machine: a deletion")
 
     @rule(name=NAME, code=st.none() | CODE, trigger=st.none() | TRIGGER, small=st.booleans())
@@ -146,7 +152,11 @@ class Functions(RuleBasedStateMachine):
         """
         function = self.functions.get(name)
         if function is None or not function.enabled:
-            self.runtime.invoke(name).expect(404, "machine: a call of what is disabled or gone")
+            self.runtime.invoke(name).expect(
+                404,
+                "machine: calling a disabled or deleted function",
+                key="machine: a call of what is disabled or gone",
+            )
             return
         if function.trigger != "http":
             return
@@ -156,9 +166,18 @@ class Functions(RuleBasedStateMachine):
         def call(number: int) -> None:
             user, body = users[number], {"name": f'é"{number}', "mb": function.memory_mb + more_mb}
             status = function.call({**request, "body": body, "user_id": id_of(user)}, user)
-            said = self.runtime.invoke(name, body, user).expect(status, f"machine: {function.code}")
+            said = self.runtime.invoke(name, body, user).expect(
+                status,
+                f"machine: calling the guest {function.code!r}",
+                key=f"machine: {function.code}",
+            )
             if function.code == "hello":
-                require_same("another response", said, {"message": f"Hello, {body['name']}!"})
+                require_same(
+                    "a call returns the wrong response",
+                    said,
+                    {"message": f"Hello, {body['name']}!"},
+                    key="another response",
+                )
 
         at_once(len(users), call)
 
@@ -186,6 +205,7 @@ class Functions(RuleBasedStateMachine):
             )
         else:
             text, changes = "DELETE FROM {t1}", [(it, None) for it in own]
+        note("sent", text)
         response = self.runtime.sql(text, user, panic=then_panic or None)
         response.expect(500 if then_panic else 200, "machine: a change of rows")
         event = {"trigger": "database", "table": self.runtime.named("t1"), "operation": operation}
@@ -202,12 +222,19 @@ class Functions(RuleBasedStateMachine):
         """Run a statement that fails after its first row, which must not trigger any function."""
         response = self.runtime.sql("INSERT INTO {t1} (id) VALUES (0), (0)", user)
         response.expect(500, "machine: a query that fails")
-        self.runtime.invoke("sql", {"sql": 1}, user).expect(500, "machine: a query that is none")
+        self.runtime.invoke("sql", {"sql": 1}, user).expect(
+            500, "machine: a malformed query", key="machine: a query that is none"
+        )
         self._require_rows()
 
     def _require_rows(self) -> None:
         found = self.runtime.rows("SELECT * FROM {t1} ORDER BY id")
-        require_same("other rows", found, sorted(self.rows, key=lambda row: row["id"]))
+        require_same(
+            "table t1 has the wrong rows",
+            found,
+            sorted(self.rows, key=lambda row: row["id"]),
+            key="other rows",
+        )
 
     @rule(seconds=st.sampled_from((60, 0, 1, 49, 50, 300, 4000)), down=st.booleans())
     def elapse(self, seconds: int, down: bool) -> None:

@@ -4,7 +4,7 @@ import pytest
 
 from fuzzfarm.targets.functions import TARGET, deploy, rows, secrets
 from fuzzfarm.targets.functions.machine.steps import machine
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -76,6 +76,16 @@ def test_faults_are_seen(runtime, names):
     for name in names.split():
         with faults.planted(name), pytest.raises(Violation):
             PLAYS[names](runtime)
+
+
+def test_a_finding_shows_the_statement_and_both_statuses(runtime, monkeypatch):
+    lines = []
+    monkeypatch.setattr(notes, "_sink", lines.append)
+    with faults.planted("anonymous-let-in"), pytest.raises(Violation) as caught:
+        PLAYS["anonymous-let-in"](runtime)
+    assert lines == ["user: None", "sent: 'SELECT * FROM t1'"]
+    assert caught.value.oracle == "rows: a statement of nobody: 200 instead of 401"
+    assert str(caught.value).endswith("invoke/sql returned b'[]'\n  expected: 401\n  actual:   200")
 
 
 def test_a_huge_opcode_is_not_taken_for_its_low_bits(runtime):

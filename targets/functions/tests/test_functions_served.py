@@ -1,4 +1,4 @@
-"""The reference as a program: flows by HTTP, the suites, and what its README has people type."""
+"""The reference as a program: flows by HTTP, the suites, and the commands in its manual."""
 
 import os
 import pathlib
@@ -81,7 +81,7 @@ def test_benchmarks(runtime, name):
 
 def test_the_machine_runs_by_address(runtime, monkeypatch):
     monkeypatch.setenv("FUNCTIONS_KEY", "wrong" * 8)
-    with pytest.raises(FarmError, match="refuses the farm's token"):
+    with pytest.raises(FarmError, match="rejects fuzzfarm's token"):
         remote.at_address(runtime._address)
     state = machine(runtime)()
     state.begin("echo", "UPDATE")
@@ -91,10 +91,11 @@ def test_the_machine_runs_by_address(runtime, monkeypatch):
     assert told(runtime, "a", "user_id") == ["bob", "bob"]
 
 
-def test_the_commands_of_the_readme_work():
+def test_the_commands_of_the_manual_work():
     if not all(map(shutil.which, ("curl", "openssl"))) and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip("the program curl or openssl is missing")
-    page = pathlib.Path(remote.__file__).with_name("README.md").read_text()
+    page = (pathlib.Path(__file__).resolve().parents[3] / "docs/targets/functions.md").read_text()
+    page = page.partition("## Trying the reference with curl")[2]
     script = re.search(r"```sh\n(.*?)```", page, re.DOTALL)[1].replace("8000", str(free_port()))
     script = "export no_proxy=127.0.0.1\n" + script.replace("python", sys.executable)
     said = subprocess.check_output(["bash", "-c", script], text=True, timeout=300)

@@ -7,6 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.machine.places import Member, Place
 from fuzzfarm.targets.gossip.machine.promises import Promises
+from fuzzfarm.targets.gossip.messages import violation
 from fuzzfarm.targets.gossip.subjects import FORGET_S
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
@@ -67,7 +68,11 @@ class Cluster:
             self.world.run(step_s)
             sent = self.world.network.datagrams - before
             if sent > BUSIEST * len(self.places):
-                raise Violation("gossip: nodes talk without end", f"{sent} datagrams in {step_s} s")
+                raise Violation(
+                    "gossip: nodes flood the network with datagrams",
+                    f"{sent} datagrams in {step_s} s",
+                    key="gossip: nodes talk without end",
+                )
             left_s -= step_s
             for place in self.running:
                 self.promises.look(place)
@@ -86,7 +91,11 @@ class Cluster:
         self.run(HEARD_S)
         for other in self.running:
             if other.node.members().get(place.name):
-                raise Violation("gossip: who said goodbye counts as there", other.name)
+                raise Violation(
+                    "gossip: a member that left gracefully is still considered alive",
+                    other.name,
+                    key="gossip: who said goodbye counts as there",
+                )
 
     def stay_calm(self, seconds: float, *, but: Place | None = None) -> None:
         """Advance time in a converged cluster, and check that its membership stays stable.
@@ -100,17 +109,29 @@ class Cluster:
             for place in self.running:
                 seen = _seen(place)
                 if seen - running:
-                    raise Violation("gossip: a dead member is back", self._shown(place, seen))
+                    raise Violation(
+                        "gossip: a dead member is considered alive again",
+                        self._shown(place, seen),
+                        key="gossip: a dead member is back",
+                    )
                 if but is None and running - seen:
                     told = self._shown(place, seen)
-                    raise Violation("gossip: a member counts as gone without a reason", told)
+                    raise Violation(
+                        "gossip: a running member is considered dead although nothing failed",
+                        told,
+                        key="gossip: a member counts as gone without a reason",
+                    )
 
     def must_have_forgotten(self) -> None:
         """Raise a violation if any node still lists a member that is not running."""
         running = {place.name for place in self.running}
         for place in self.running:
             if gone := sorted(place.node.members().keys() - running):
-                raise Violation("gossip: a member is never forgotten", f"{place.name} knows {gone}")
+                raise Violation(
+                    "gossip: a dead member is never removed from the member list",
+                    f"{place.name} knows {gone}",
+                    key="gossip: a member is never forgotten",
+                )
 
     # Invariants
 
@@ -141,7 +162,11 @@ class Cluster:
                 break
         sent = self.world.network.datagrams - before
         if sent > STEADY_S * IDLE * len(self.places):
-            raise Violation("gossip: nodes have much to say, though nothing happens", f"{sent}")
+            raise Violation(
+                "gossip: an idle cluster sends too many datagrams",
+                f"{sent} in {STEADY_S:g} s",
+                key="gossip: nodes have much to say, though nothing happens",
+            )
         self.promises.judge(self.running, whole_s)
 
     def _forgetting_s(self) -> float:
@@ -156,7 +181,7 @@ class Cluster:
     def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
         while (found := wrong()) is not None:
             if self.world.loop.time() >= end_s:
-                raise Violation(*found)
+                raise violation(*found)
             self.run(1.0)
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
@@ -179,7 +204,7 @@ class Cluster:
 
     def _shown(self, place: Place, seen: Iterable[str]) -> str:
         running = sorted(other.name for other in self.running)
-        return f"{place.name} sees {sorted(seen)}, there are {running}"
+        return f"{place.name} sees {sorted(seen)}, but the running members are {running}"
 
 
 def _seen(place: Place) -> set[str]:

@@ -8,6 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
@@ -58,11 +59,14 @@ class Promises:
     def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
         value = (b"%d" % self._count).ljust(size, b".")
+        if key in WATCHED:
+            note("write", lambda: f"{place.name} sets {key} to {_told(value)}")
         place.store.set(key, value, ttl_s)
         self._values[value] = self._note(place, key, value, ttl_s)
 
     def delete(self, place: Place, key: str) -> None:
         """Delete a key."""
+        note("write", f"{place.name} deletes {key}")
         place.store.delete(key)
         self._note(place, key, None, None)
 
@@ -86,7 +90,11 @@ class Promises:
                 continue
             if self._has_ended(write):
                 told = f"{key}: {place.name} has {_told(write.value)}"
-                raise Violation("gossip: a value outlives its end", told)
+                raise Violation(
+                    "gossip: a value is returned after it has expired",
+                    told,
+                    key="gossip: a value outlives its end",
+                )
             if before is not None and self._is_older(write, before):
                 told = f"{key}: {place.name} has {_told(write.value)} again"
                 raise Violation("gossip: a value that was overwritten comes back", told)
@@ -129,8 +137,14 @@ class Promises:
             value = next(filter(None, (place.store.get(key) for place in running)), None)
             if value not in allowed:
                 what = "a lost value" if value is None else "a value that is over"
-                told = f"{key}: {_told(value)}, not {' or '.join(sorted(map(_told, allowed)))}"
-                raise Violation(f"gossip: all agree on {what}", told)
+                wrong = "lose a value" if value is None else "keep an outdated value"
+                raise Violation(
+                    f"gossip: all nodes {wrong}",
+                    f"key {key}",
+                    key=f"gossip: all agree on {what}",
+                    expected=" or ".join(sorted(map(_told, allowed))),
+                    actual=_told(value),
+                )
             self._settled[key] = self._values.get(value)
         self._agreed_s, self._agreed_count = self._now_s(), self._count
 

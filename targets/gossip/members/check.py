@@ -44,8 +44,8 @@ def check(data: bytes, system: System) -> str:
     agreed = [cluster for cluster in clusters if cluster.failure is None]
     events = sum(len(cluster.told) for cluster in agreed)
     longest_s = max(took_s for cluster in agreed for took_s in cluster.agreed_s)
-    told = f"{len(agreed)} clusters agree after {events} events, within {longest_s:.1f} s"
-    once = [f"once, and not again: {it.failure}" for it in clusters if it.failure is not None]
+    told = f"{len(agreed)} clusters converged after {events} events, each within {longest_s:.1f} s"
+    once = [f"not reproduced: {it.failure}" for it in clusters if it.failure is not None]
     return "; ".join([told, *once])
 
 
@@ -70,7 +70,7 @@ def play(steps: type[Members], system: System, folder: pathlib.Path, count: int)
                 raise
             if len(failures) > 1:
                 raise failures[0] from None
-            remark("clusters that failed once, and not again")
+            remark("cluster failures that did not reproduce")
     return clusters
 
 

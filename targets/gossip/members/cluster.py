@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.gossip.members.system import Member, SilentError, System
+from fuzzfarm.targets.gossip.messages import violation
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import StartError
@@ -79,7 +80,7 @@ class Cluster:
 
     def replace(self, place: Place) -> None:
         """Start a member with a new name at the address of a member that has stopped."""
-        self.told.append(f"the address of {place.name} gets another member")
+        self.told.append(f"a new member takes over the address of {place.name}")
         self.places.remove(place)
         self._add(place.address)
 
@@ -102,7 +103,7 @@ class Cluster:
 
     def pause(self, place: Place) -> None:
         """Pause a member with SIGSTOP."""
-        self.told.append(f"{place.name} stands still")
+        self.told.append(f"{place.name} is paused")
         place.is_paused = True
         _send(place, signal.SIGSTOP)
 
@@ -111,13 +112,13 @@ class Cluster:
         if place.member is None:
             self.start(place)
             return
-        self.told.append(f"{place.name} goes on")
+        self.told.append(f"{place.name} is resumed")
         place.is_paused = False
         _send(place, signal.SIGCONT)
 
     def leave(self, place: Place) -> None:
         """Make a member leave gracefully. Raise a violation if its process does not exit."""
-        self.told.append(f"{place.name} says goodbye")
+        self.told.append(f"{place.name} leaves")
         member = place.member
         assert member is not None  # only a running member can leave
         with contextlib.suppress(SilentError):  # only the other members' view matters
@@ -132,7 +133,7 @@ class Cluster:
 
     def move(self, place: Place) -> None:
         """Give a stopped member a new address."""
-        self.told.append(f"{place.name} gets another address")
+        self.told.append(f"{place.name} gets a new address")
         place.address = _new_address()
 
     def close(self) -> None:
@@ -203,13 +204,13 @@ class Cluster:
         """Yield the key and details of each invariant that this member's view breaks."""
         names = {place.name for place in self.awake}
         there = {other for other, is_there in seen.items() if is_there}
-        told = f"{name} sees {_list(there)}, there are {_list(names)}"
+        told = f"{name} sees {_list(there)}, but the running members are {_list(names)}"
         if names - there:
             yield "gossip: a member that is there counts as gone", told
         if there - names:
             yield "gossip: a member that is gone counts as there", told
         if missed := seen.keys() & {*self._left, *self._left.values()}:
-            yield "gossip: who said goodbye counts as lost", f"{name} misses {_list(missed)}"
+            yield "gossip: who said goodbye counts as lost", f"{name} still lists {_list(missed)}"
 
     def _introduce(self, place: Place, member: Member) -> None:
         """Make a member join all other active members.
@@ -227,7 +228,7 @@ class Cluster:
         if code is None:
             return
         place.member = None
-        said = f"{place.name} ended with exit code {code}: {member.process.last_words(2)}"
+        said = f"{place.name} exited with code {code}: {member.process.last_words(2)}"
         raise self._broken("gossip: a member ends by itself", said)
 
     def _end(self, place: Place) -> None:
@@ -238,7 +239,7 @@ class Cluster:
 
     def _broken(self, oracle: str, detail: str) -> Violation:
         """Record and return a violation whose details list all earlier events."""
-        self.failure = Violation(oracle, f"{detail}. Before: {', '.join(self.told)}")
+        self.failure = violation(oracle, f"{detail}. Earlier events: {', '.join(self.told)}")
         return self.failure
 
 
@@ -258,4 +259,4 @@ def _send(place: Place, number: signal.Signals) -> None:
 
 
 def _list(names: Iterable[str]) -> str:
-    return ", ".join(sorted(names)) or "nobody"
+    return ", ".join(sorted(names)) or "no members"

@@ -11,39 +11,39 @@ from fuzzfarm.targets.toolkit.kinds import Fault
 FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
     {
         # State synchronization
-        "part-is-all": Fault("a part of the news counts as all of it, and the rest never comes"),
+        "part-is-all": Fault("a partial update counts as complete, so the rest never arrives"),
         "count-in-a-byte": Fault("more than 255 entries in a datagram are counted modulo 256"),
-        "takes-gaps": Fault("an answer to an earlier question counts, though news are missing"),
-        "back-in-versions": Fault("an answer that comes late brings back what was overwritten"),
-        "hears-old-tales": Fault("who has not heard of a deletion brings the entry back"),
-        "forgets-without-trace": Fault("deletions are forgotten, and who was away never hears"),
-        "tells-all-at-once": Fault("an answer is larger than a datagram, and never arrives"),
-        "trusts-short-lists": Fault("a digest with too few numbers ends a node", checks=("bytes",)),
+        "takes-gaps": Fault("a reply to an earlier request is applied despite a version gap"),
+        "back-in-versions": Fault("a delayed reply restores overwritten values"),
+        "hears-old-tales": Fault("a node that missed a deletion reintroduces the entry"),
+        "forgets-without-trace": Fault("a node that was away never learns of purged deletions"),
+        "tells-all-at-once": Fault("a reply exceeds the datagram size and never arrives"),
+        "trusts-short-lists": Fault(
+            "a digest with too few numbers crashes a node", checks=("bytes",)
+        ),
         # Membership
-        "keeps-who-has-left": Fault("members that said goodbye are never forgotten"),
-        "learns-the-forgotten": Fault("nodes teach one another a dead member again, for ever"),
-        "hearsay-is-life": Fault("a dead member counts as there for whoever first hears of it"),
-        "goodbye-is-for-ever": Fault("a member that has left and is back still counts as gone"),
-        "refuses-the-future": Fault("a life that began a year after one's own is not believed"),
-        "takes-its-old-life": Fault("a node that hears of its earlier life goes on as that one"),
-        "lives-by-the-second": Fault(
-            "a node that is back within a second seems to be its old self"
-        ),
-        "stays-in-the-past": Fault("a node whose clock was set back is never heard again"),
-        "name-keeps-address": Fault("a member that is back at another address is not found"),
-        "lives-by-the-wall-clock": Fault(
-            "setting a clock makes others look dead, or alive for long"
-        ),
-        "gives-up-sending": Fault("a node that once could not send is silent for ever"),
-        "forgets-who-is-away": Fault("only members that are there are asked: halves stay apart"),
-        "does-not-hear-goodbyes": Fault("who has left counts as there until the silence is long"),
-        "rumours-without-end": Fault("news of somebody who left are told for ever"),
-        "trusts-strangers": Fault("datagrams of those who do not know the secret count"),
+        "keeps-who-has-left": Fault("members that left gracefully are never forgotten"),
+        "learns-the-forgotten": Fault("nodes reintroduce a dead member to one another forever"),
+        "hearsay-is-life": Fault("a node that first learns of a dead member considers it alive"),
+        "goodbye-is-for-ever": Fault("a member that left and rejoined still counts as gone"),
+        "refuses-the-future": Fault("an incarnation over a year newer than the node's is ignored"),
+        "takes-its-old-life": Fault("a restarted node adopts its previous incarnation number"),
+        "lives-by-the-second": Fault("a node that restarts within a second keeps its incarnation"),
+        "stays-in-the-past": Fault("a node that restarts with its clock set back is ignored"),
+        "name-keeps-address": Fault("a member that returns at a new address keeps its old one"),
+        "lives-by-the-wall-clock": Fault("the failure detector is misled by wall-clock changes"),
+        "gives-up-sending": Fault("a node stops sending forever after one send error"),
+        "forgets-who-is-away": Fault("only live members are contacted, so partitions never heal"),
+        "does-not-hear-goodbyes": Fault("a member that left counts as alive until it times out"),
+        "rumours-without-end": Fault("a member's departure is gossiped forever"),
+        "trusts-strangers": Fault("datagrams with the wrong secret are accepted"),
         # The store
-        "deletes-only-its-own": Fault("a key that somebody else wrote stays when it is deleted"),
-        "first-come-wins": Fault("of two writes in one millisecond, each node takes another"),
-        "trusts-its-clock": Fault("a write of a node whose clock is late is lost"),
-        "waits-for-the-writer": Fault("a value that has ended is read until its writer says so"),
+        "deletes-only-its-own": Fault("deleting a key that another node wrote has no effect"),
+        "first-come-wins": Fault("nodes pick different winners for writes in one millisecond"),
+        "trusts-its-clock": Fault("a write from a node with a slow clock is lost"),
+        "waits-for-the-writer": Fault(
+            "an expired value stays readable until its writer deletes it"
+        ),
         "small-copy-stays": Fault("a large value does not replace a small one"),
     }
 )

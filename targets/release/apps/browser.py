@@ -122,7 +122,9 @@ class Browser:
         fitting = [form for form in forms if form.names.keys() >= told.keys()]
         if not fitting:
             there = "; ".join(", ".join(form.names) or "none" for form in forms)
-            raise LostError(shown, f"no form with {', '.join(told)}; its forms have: {there}")
+            raise LostError(
+                shown, f"no form has the fields {', '.join(told)}; the forms have: {there}"
+            )
         form = fitting[0]
         address, fields = urljoin(shown.address, _quoted(form.action)), form.filled(told)
         if form.method != "post":
@@ -141,7 +143,7 @@ class Browser:
         for _ in range(HOPS):
             own = self._own(address)
             if own is None:
-                raise LostError(before, f"it leads away from the application, to {address}")
+                raise LostError(before, f"the page leads out of the application, to {address}")
             data = None if fields is None else urlencode(fields).encode()
             before = self._once(urllib.request.Request(own, data, _HEADERS))
             place = before.headers.get("Location")
@@ -182,12 +184,12 @@ class Browser:
         except (OSError, HTTPException, ValueError) as error:
             reason = error.reason if isinstance(error, urllib.error.URLError) else error
             if isinstance(reason, TimeoutError):
-                late = f"no whole answer within {self._limit_s:g} s"
+                late = f"no complete response within {self._limit_s:g} s"
                 if time.monotonic() >= end_s:  # otherwise the response is too large
                     self.baseline.excuse(timeout_s, self._limit_s, late)
                 raise NoAnswerError(late) from None
             said = str(reason) or type(reason).__name__
-            raise NoAnswerError(f"no answer: {said}") from None
+            raise NoAnswerError(f"no response: {said}") from None
 
 
 def _quoted(address: str, encoding: str = "utf-8") -> str:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.release.apps.running import Running
 from fuzzfarm.targets.release.apps.settings import EXAMPLE, App, Page, apps, pages
 from fuzzfarm.targets.release.project import FILES, Project
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOWN: Final = 5
@@ -31,6 +32,8 @@ class Defect:
 
     what: str
     detail: str
+    key: str = ""
+    """The text that replaces `what` in the crash ID, if any."""
 
 
 def check(data: bytes, project: Project) -> str:
@@ -38,9 +41,9 @@ def check(data: bytes, project: Project) -> str:
     named = data.decode("utf-8", "replace").partition(" ")[0]
     known = apps(project)
     if not known:
-        return f"left out: there is no application: write {EXAMPLE}"
+        return f"skipped: no application is configured; add one, such as {EXAMPLE}"
     if named not in known:
-        raise FarmError(f"there is no application {named!r}; there are: {', '.join(known)}")
+        raise FarmError(f"there is no application {named!r}; choose from: {', '.join(known)}")
     chosen = known[named]
     kept = project.files("apps") / named
     shutil.rmtree(kept, ignore_errors=True)
@@ -56,15 +59,18 @@ def check(data: bytes, project: Project) -> str:
     shutil.rmtree(kept)
     slowest_s = max(times_s, default=0.0)
     count = f"{len(times_s)} page{'' if len(times_s) == 1 else 's'}"
-    return f"{count}, up in {up_s:.1f} s, the slowest page {slowest_s:.2f} s"
+    return f"{count}, started in {up_s:.1f} s, slowest page {slowest_s:.2f} s"
 
 
 def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], list[Defect]]:
     """Visit the pages in order, and return the seconds that each took and all defects."""
     browser = Browser(running.port, of.page_s)
-    found = [Defect("log of its start", line) for line in _complaints(running, of)]
+    found = [
+        Defect("startup log", line, key="log of its start") for line in _complaints(running, of)
+    ]
     times_s = []
     for number, page in enumerate(pages(of), 1):
+        note("request", f"submit a form at {page.path}" if page.form else f"GET {page.path}")
         browser.baseline.sample()  # sample first, so that the load probe is not timed with the page
         began_s = time.monotonic()
         answer, defects = _visit(browser, page)
@@ -77,7 +83,13 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
         found += [Defect(f"page {page.path}: log", line) for line in _complaints(running, of)]
         code = running.ended()
         if code is not None:
-            found.append(Defect(f"page {page.path}: it lives on", f"it ended with {code}"))
+            found.append(
+                Defect(
+                    f"page {page.path}: the application exited",
+                    f"exit code {code}",
+                    key=f"page {page.path}: it lives on",
+                )
+            )
         if code is not None or answer is None:
             break  # the application has exited, or every further page would time out too
     return times_s, found
@@ -101,9 +113,9 @@ def _visit(browser: Browser, page: Page) -> tuple[Answer | None, list[Defect]]:
         else:
             answer = browser.visit(page.path, follow=follow)
     except NoAnswerError as error:
-        return None, [Defect(f"{where}: answer", str(error))]
+        return None, [Defect(f"{where}: request failed", str(error), key=f"{where}: answer")]
     except LostError as error:
-        return error.shown, [Defect(f"{where}: answer", str(error))]
+        return error.shown, [Defect(f"{where}: request failed", str(error), key=f"{where}: answer")]
     return answer, [Defect(f"{where}: {what}", detail) for what, detail in _wrong(page, answer)]
 
 
@@ -111,22 +123,22 @@ def _wrong(page: Page, answer: Answer) -> Iterator[tuple[str, str]]:
     """Yield the kind and details of each difference between the response and the page's
     settings."""
     if answer.status != page.status:
-        yield "status", f"expected {page.status}, came {answer.status}"
+        yield "status", f"expected {page.status}, got {answer.status}"
     if page.type and answer.type != page.type.lower():
-        yield "type", f"expected {page.type}, came {answer.type or 'none'}"
+        yield "type", f"expected {page.type}, got {answer.type or 'none'}"
     if page.type.endswith("json"):
         try:
             json.loads(answer.body)
         except ValueError as error:
-            yield "type", f"expected JSON, came {answer.text[:40]!r}: {error}"
+            yield "type", f"expected JSON, got {answer.text[:40]!r}: {error}"
     if not page.title and not page.has:
         return
     document = Document(answer.text)
     if page.title and document.title != page.title:
-        yield "title", f"expected {page.title!r}, came {document.title!r}"
+        yield "title", f"expected {page.title!r}, got {document.title!r}"
     for text in page.has:
         if text not in answer.text and text not in document.text:
-            yield "text", f"expected {text!r}, came {document.text[:80]!r}"
+            yield "text", f"expected {text!r}, got {document.text[:80]!r}"
 
 
 def _keep(kept: pathlib.Path, number: int, page: Page, answer: Answer) -> None:
@@ -143,5 +155,9 @@ def _violation(named: str, found: list[Defect], kept: pathlib.Path) -> Violation
     if len(found) > SHOWN:
         told.append(f"and {len(found) - SHOWN} more")
     is_kept = os.environ.get(FILES)
-    told.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps its pages and logs")
-    return Violation(f"release: {named}: {first.what}", "; ".join(told))
+    told.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps the pages and logs")
+    return Violation(
+        f"release: {named}: {first.what}",
+        "; ".join(told),
+        key=f"release: {named}: {first.key or first.what}",
+    )

@@ -62,7 +62,9 @@ def _entries(lines: Sequence[str]) -> Iterator[str]:
     for line in left:
         if _TRACEBACK in line:
             depth = _depth(line)
-            last = next((one for one in left if one.strip() and _depth(one) <= depth), "it is cut")
+            last = next(
+                (one for one in left if one.strip() and _depth(one) <= depth), "(truncated)"
+            )
             yield f"traceback: {last.strip(' |+')}"
         elif _COMPLAINT.search(_REQUEST.sub("", line)):
             yield line.strip()

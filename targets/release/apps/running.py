@@ -24,6 +24,7 @@ from fuzzfarm.targets.release.steps import LIMIT_S, SHOWN_LINES, environment
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import free_port
 
@@ -95,7 +96,7 @@ class Running:
         assert answers is not None, "it is a pipe"
         if not select.select([answers], [], [], patience_s)[0]:
             return None
-        said = json.loads(answers.readline() or '"its keeper was ended"')
+        said = json.loads(answers.readline() or '"its supervisor was killed"')
         if isinstance(said, str):
             raise MissingError(
                 f"application {self._app.name}: {self._program!r} cannot be started: {said}: "
@@ -124,7 +125,7 @@ class Running:
     def last_words(self) -> str:
         """Return the last lines of the application's output."""
         lines = self._printed.read_text(encoding="utf-8", errors="replace").splitlines()
-        return "\n".join(lines[-SHOWN_LINES:]) or "it printed nothing"
+        return "\n".join(lines[-SHOWN_LINES:]) or "(no output)"
 
     def keep_logs(self) -> None:
         """Copy the application's log files into the folder that holds its output."""
@@ -137,6 +138,7 @@ class Running:
 
     def _order(self, line: str) -> None:
         words = [self._told(word) for word in shlex.split(line)]
+        note("command", words)
         self._program = words[0]
         orders = self._keeper.stdin
         assert orders is not None, "it is a pipe"
@@ -147,12 +149,17 @@ class Running:
         self._order(line)
         code = self.ended(LIMIT_S)
         if code != 0:
-            how = f"no end after {LIMIT_S:.0f} s" if code is None else f"exit {code}"
+            how = f"timed out after {LIMIT_S:.0f} s" if code is None else f"exit code {code}"
             promise = f"release: {self._app.name}: `{line}` ends with 0"
-            raise Violation(promise, f"{how}: {self.last_words()}")
+            raise Violation(
+                f"release: {self._app.name}: `{line}` failed",
+                f"{how}: {self.last_words()}",
+                key=promise,
+            )
 
     def _listen(self) -> None:
         promise = f"release: {self._app.name}: it starts"
+        failure = f"release: {self._app.name}: the application did not start"
         began_s, deadline = (
             time.monotonic(),
             machine_load.Deadline(self._app.start_s, "nothing listened"),
@@ -160,12 +167,12 @@ class Running:
         while not deadline.is_over(time.monotonic() - began_s):
             code = self.ended(0.005)
             if code is not None:
-                raise Violation(promise, f"it ended with {code}: {self.last_words()}")
+                raise Violation(failure, f"exit code {code}: {self.last_words()}", key=promise)
             with contextlib.suppress(OSError), socket.create_connection((HOST, self.port), 1):
                 deadline.require_measured()
                 return
         waited = f"nothing listens on {HOST}:{self.port} after {self._app.start_s:g} s"
-        raise Violation(promise, f"{waited}: {self.last_words()}")
+        raise Violation(failure, f"{waited}: {self.last_words()}", key=promise)
 
 
 def _size(path: pathlib.Path) -> int:

@@ -72,7 +72,9 @@ def apps(project: Project) -> dict[str, App]:
     file = project.folder / "pyproject.toml"
     tables = project.settings.get("apps", {})
     if not isinstance(tables, dict):
-        raise FarmError(f"{file}: [tool.fuzzfarm]: apps = {tables!r}: write {EXAMPLE}")
+        raise FarmError(
+            f"{file}: [tool.fuzzfarm]: apps = {tables!r} is not a table: write {EXAMPLE}"
+        )
     found = {name: _app(name, told, f"{file}: {TABLE}.{name}]") for name, told in tables.items()}
     for app in found.values():
         pages(app)
@@ -81,15 +83,15 @@ def apps(project: Project) -> dict[str, App]:
 
 def _app(name: str, told: object, where: str) -> App:
     if not _NAME.fullmatch(name):
-        raise FarmError(f"{where}: a name has letters, digits, - and _")
+        raise FarmError(f"{where}: use only letters, digits, - and _ in the name")
     found = read(App, told, where, name=name)
     for line in (found.start, *found.prepare):
         try:
             words = shlex.split(line)
         except ValueError as error:
-            raise FarmError(f"{where}: {line!r} is no command line: {error}") from None
+            raise FarmError(f"{where}: {line!r} is not a valid command: {error}") from None
         if not words:
-            raise FarmError(f"{where}: {line!r} is no command line: give a program")
+            raise FarmError(f"{where}: {line!r} is an empty command: name a program to run")
     return found
 
 
@@ -100,9 +102,9 @@ def pages(of: App) -> list[Page]:
         where = f"{TABLE}.{of.name}]: page {number}"
         page = read(Page, told, where)
         if not page.path.startswith("/"):
-            raise FarmError(f"{where}: path = {page.path!r}: begin it with /")
+            raise FarmError(f"{where}: path = {page.path!r} must begin with /")
         for field, value in page.form.items():
             if not isinstance(value, str | int | float):
-                raise FarmError(f"{where}: form: {field} = {value!r}: give a text or number")
+                raise FarmError(f"{where}: form: {field} = {value!r} must be a string or a number")
         found.append(page)
     return found

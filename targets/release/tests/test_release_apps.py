@@ -15,7 +15,7 @@ from fuzzfarm.targets.release.apps.html import Document
 from fuzzfarm.targets.release.apps.settings import names
 from fuzzfarm.targets.release.project import FILES, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit import machine_load, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOP = '''
@@ -124,7 +124,7 @@ def left_in(folder: pathlib.Path) -> list[str]:
 
 
 def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Path) -> None:
-    assert check(b"shop 1", project()).startswith("4 pages, up in ")
+    assert check(b"shop 1", project()).startswith("4 pages, started in ")
     assert left_in(here) == []
     assert sorted(path.name for path in here.parent.iterdir()) == ["files", "work"]
     assert list((here.parent / "files" / "apps").iterdir()) == []
@@ -133,21 +133,36 @@ def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Pa
 @pytest.mark.parametrize(
     ("fault", "told"),
     [
-        ("title", "page /: title: expected 'Shop', came 'Shpo'; see "),
-        ("status", "page /: status: expected 200, came 500; see "),
+        ("title", "page /: title: expected 'Shop', got 'Shpo'; see "),
+        ("status", "page /: status: expected 200, got 500; see "),
         ("traceback", "page /: log: traceback: KeyError: 'price'; see "),
         ("warning", "page /: log: .*DeprecationWarning: old prices; see "),
-        ("dies", "page /: answer: no answer: .*; page /: it lives on: it ended with 3; see "),
-        ("silent", "page /: answer: no whole answer within 0.5 s; see "),
+        (
+            "dies",
+            "page /: request failed: no response: .*; page /: the application "
+            "exited: exit code 3; see ",
+        ),
+        ("silent", "page /: request failed: no complete response within 0.5 s; see "),
         (
             "login",
-            "page /login: text: expected 'Hello Ann & all', came 'Who are you.'; page /a",
+            "page /login: text: expected 'Hello Ann & all', got 'Who are you.'; page /a",
         ),
-        ("json", "page /api/items: type: expected JSON, came '.1, 2': "),
-        ("away", "page /: answer: it leads away from the application, to https://example.org/; "),
-        ("form", "page /login: answer: no form with user, password; its forms have: q; token, usr"),
-        ("short", "page /: answer: no answer: IncompleteRead.26 bytes read, 974 more expected.; "),
-        ("start", "it starts: it ended with 1: no database"),
+        ("json", "page /api/items: type: expected JSON, got '.1, 2': "),
+        (
+            "away",
+            "page /: request failed: the page leads out of the application, "
+            "to https://example.org/; ",
+        ),
+        (
+            "form",
+            "page /login: request failed: no form has the fields user, password; .*: q; token, usr",
+        ),
+        (
+            "short",
+            "page /: request failed: no response: "
+            "IncompleteRead.26 bytes read, 974 more expected.; ",
+        ),
+        ("start", "the application did not start: exit code 1: no database"),
     ],
 )
 def test_a_planted_fault_is_told_in_a_line(
@@ -166,6 +181,19 @@ def test_a_planted_fault_is_told_in_a_line(
     assert left_in(here) == []
 
 
+def test_a_finding_shows_the_commands_and_requests(
+    here: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lines: list[str] = []
+    monkeypatch.setattr(notes, "_sink", lines.append)
+    write(here, "form")
+    with pytest.raises(Violation) as caught:
+        check(b"shop 1", project())
+    assert caught.value.oracle == "release: shop: page /login: answer"
+    assert lines[1].startswith("command: ['python3', 'shop.py', ")
+    assert lines[2:4] == ["request: 'GET /'", "request: 'submit a form at /login'"]
+
+
 def test_lines_that_are_fine_are_named(here: pathlib.Path) -> None:
     write(here, "warning", more='quiet = ["old prices"]\n')
     assert check(b"shop 1", project()).startswith("4 pages")
@@ -179,7 +207,7 @@ def test_its_own_log_is_read_from_where_it_stands(here: pathlib.Path) -> None:
     line = 'print("ERROR of today", file=open("own.log", "a"))\n'
     (here / "shop.py").write_text(text + line, encoding="utf-8")
     (here / "shop.py").write_text(text.replace("\nclass", f"\n{line}class", 1), encoding="utf-8")
-    with pytest.raises(Violation, match="log of its start: ERROR of today; see"):
+    with pytest.raises(Violation, match="startup log: ERROR of today; see"):
         check(b"shop 1", project())
     assert (here.parent / "files" / "apps" / "shop" / "log-1-own.log").is_file()
 
@@ -209,19 +237,25 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     ("text", "told"),
     [
-        ("[tool.fuzzfarm]\napps = 1", "apps = 1: write .tool.fuzzfarm.apps.shop. start = "),
-        ("[tool.fuzzfarm.apps.shop]\nstart = ''", "'' is no command line: give a program"),
+        (
+            "[tool.fuzzfarm]\napps = 1",
+            "apps = 1 is not a table: write .tool.fuzzfarm.apps.shop. start = ",
+        ),
+        ("[tool.fuzzfarm.apps.shop]\nstart = ''", "'' is an empty command: name a program"),
         ("[tool.fuzzfarm.apps.shop]\nport = 1", "has 'port'; there are: start, prepare"),
         ("[tool.fuzzfarm.apps.shop]\npages = []", "lacks start: give a text"),
-        ("[tool.fuzzfarm.apps.shop]\nstart = 'a \"b'", "is no command line: No closing quotation"),
-        ("[tool.fuzzfarm.apps.'a b']\nstart = 'a'", "a name has letters, digits, - and _"),
+        (
+            "[tool.fuzzfarm.apps.shop]\nstart = 'a \"b'",
+            "is not a valid command: No closing quotation",
+        ),
+        ("[tool.fuzzfarm.apps.'a b']\nstart = 'a'", "use only letters, digits, - and _"),
         (
             "[tool.fuzzfarm.apps.shop]\nstart = 'a'\npages = [{path = 'a'}]",
-            "apps.shop.: page 1: path = 'a': begin it with /",
+            "apps.shop.: page 1: path = 'a' must begin with /",
         ),
         (
             "[tool.fuzzfarm.apps.shop]\nstart = 'a'\npages = [{path = '/', form = {a = []}}]",
-            "form: a = ..: give a text or number",
+            "form: a = .. must be a string or a number",
         ),
     ],
 )
@@ -234,7 +268,7 @@ def test_a_table_that_is_wrong_is_told(here: pathlib.Path, text: str, told: str)
 def test_a_project_without_applications_has_nothing_to_check(here: pathlib.Path) -> None:
     (here / "pyproject.toml").write_text("[project]\nname = 'shop'\n", encoding="utf-8")
     (name,) = names(project())
-    told = "left out: there is no application: write [tool.fuzzfarm.apps.shop] start = "
+    told = "skipped: no application is configured; add one, such as [tool.fuzzfarm.apps.shop] "
     assert check(f"{name} 1".encode(), project()).startswith(told)
 
 
@@ -245,7 +279,7 @@ def test_a_program_that_is_missing_is_told(here: pathlib.Path) -> None:
         MissingError, match="application shop: 'no-such-program' cannot be started: No "
     ):
         check(b"shop 1", project())
-    with pytest.raises(FarmError, match="no application 'shpo'; there are: shop"):
+    with pytest.raises(FarmError, match="no application 'shpo'; choose from: shop"):
         check(b"shpo 1", project())
 
 

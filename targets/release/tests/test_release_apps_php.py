@@ -43,12 +43,12 @@ def test_wordpress_is_installed_and_written_in(
 ) -> None:
     bring("wordpress", here, "php", WORDPRESS, program)
     (here / f"{database}.sh").rename(here / "database.sh")
-    assert check(b"blog 1", project()).startswith("9 pages, up in ")
+    assert check(b"blog 1", project()).startswith("9 pages, started in ")
 
 
 def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
     bring("laravel", here, "php", LARAVEL)
-    assert check(b"items 1", project()).startswith("4 pages, up in ")
+    assert check(b"items 1", project()).startswith("4 pages, started in ")
     with sqlite3.connect(here / "database" / "items.sqlite") as database:
         assert database.execute("SELECT name FROM items").fetchall() == [("a bell & a book",)]
         (migrated,) = database.execute("SELECT migration, batch FROM migrations").fetchall()
@@ -68,7 +68,7 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
     ("fault", "told"),
     [
         ("logger()->warning('few are left');", r"page /api/items: log: .*\.WARNING: few are left"),
-        ("$few = $none;", r"page /api/items: status: expected 200, came 500; .*Undefined variable"),
+        ("$few = $none;", r"page /api/items: status: expected 200, got 500; .*Undefined variable"),
         ("error_log('PHP Notice:  few');", r"page /api/items: log: .*PHP Notice:  few"),
     ],
 )

@@ -123,7 +123,7 @@ def test_no_data_is_no_pass(tmp_path: pathlib.Path, monkeypatch) -> None:
     clean = {"some-thing==3.0": [], "other==1.0": []}
     for told in ({}, {"some-thing==3.0": []}, clean):
         monkeypatch.setattr(audit, "_audited", lambda _pins, told=told: told)
-        with pytest.raises(MissingError, match="no data: the index says nothing"):
+        with pytest.raises(MissingError, match="the package index has no vulnerability data"):
             audit.check(b"vulnerabilities", project(tmp_path))
     monkeypatch.setattr(audit, "_audited", lambda _pins: {**clean, audit.FAMOUS: ["CVE-1"]})
-    assert "without a known hole" in audit.check(b"vulnerabilities", project(tmp_path))
+    assert "without known vulnerabilities" in audit.check(b"vulnerabilities", project(tmp_path))

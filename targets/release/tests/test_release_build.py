@@ -66,7 +66,9 @@ def test_what_is_right_passes_and_stays(here: pathlib.Path) -> None:
         "prices-1.0.tar.gz",
         "prices-1.0-py3-none-any.whl",
     ]
-    assert re.fullmatch(r"Python 3\.[\d., ]+; commands in each: 1", build.check(b"install 1", mine))
+    assert re.fullmatch(
+        r"Python 3\.[\d., ]+; commands run in each: 1", build.check(b"install 1", mine)
+    )
     assert build.check(b"contents", mine) == "1 distributions in sbom.cdx.json"
     assert build.check(b"tests", mine).startswith("1 passed")
 
@@ -78,7 +80,7 @@ def test_a_module_that_is_not_shipped_is_missed(here: pathlib.Path) -> None:
     )
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     with pytest.raises(
-        Violation, match=r"(?s)`prices` ends with 0: exit 1: .*cannot import name 'rates'"
+        Violation, match=r"(?s)`prices` failed: exit code 1: .*cannot import name 'rates'"
     ):
         build.check(b"install", project())
 
@@ -95,20 +97,20 @@ def test_windows_has_no_file_of_some_names(here: pathlib.Path, name: str, why: s
 
 
 def test_launchers_are_programs_of_windows(here: pathlib.Path) -> None:
-    assert windows.check(b"launchers", project()).startswith("4 programs of ")
+    assert windows.check(b"launchers", project()).startswith("4 launchers of ")
     made = (here.parent / "files" / "windows" / "prices-3.12.exe").read_bytes()
     assert b"#!py.exe -3.12\r\n" in made
     (start,) = struct.unpack_from("<I", made, 0x3C)
     for place, byte, said in [
-        (0, 0, "it does not begin as one"),
-        (start, 0, "no header"),
+        (0, 0, "does not begin with MZ"),
+        (start, 0, "no PE header"),
         (start + 4, 0x4C, "machine 0x864c"),
-        (start + 92, 2, "no console"),
+        (start + 92, 2, "not a console program"),
     ]:
         broken = bytearray(made)
         broken[place] = byte
         assert said in windows.defect(bytes(broken))
-    assert windows.defect(made[:-30]) == "nothing is behind the launcher"
+    assert windows.defect(made[:-30]) == "the appended zip archive is missing"
 
 
 def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> None:

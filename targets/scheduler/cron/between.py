@@ -23,6 +23,7 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, o
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of, library_of
 from fuzzfarm.targets.scheduler.subjects.releases import known_to
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _MOST: Final = 40
@@ -66,6 +67,7 @@ def check(case: Case, subject: Cron) -> None:
     if reading.schedule is None or not 100 < start.year < 9900 or not span:
         return
     question = Question(text, start, _MOST, options)
+    note("sent", question)
     start = zones.moved(start, library_of(options, subject.release))
     stop = start + span
     if start.tzinfo is not None:
@@ -105,8 +107,13 @@ def _lists(
     for item in found:
         at = _utc(item)
         if not low <= at <= high or (without_ends and at in (low, high)):
-            shown = f"{question!r} to {stop}, ends {'out' if without_ends else 'in'}: {item}"
-            raise Violation("between: the list leaves the span", shown)
+            shown = f"{question!r} to {stop}, exclude_ends={without_ends}"
+            raise Violation(
+                "between: croniter_range returns a time outside the span",
+                shown,
+                key="between: the list leaves the span",
+                actual=str(item),
+            )
     way = ("between", start < stop)
     beside = datetime.timedelta(0) if without_ends else _INSTANT if start < stop else -_INSTANT
     zone = question.start.tzinfo
@@ -144,9 +151,17 @@ def _finds(
     within = next(instants.walls_between(schedule, _wall(start), _wall(stop)), None)
     about = next(instants.walls_between(schedule, _wall(start) - precision, _wall(stop)), None)
     if said and about is None:
-        raise Violation("between: match_range says yes to no match", repr(case))
+        raise Violation(
+            "between: match_range returns True for a span without a match",
+            repr(case),
+            key="between: match_range says yes to no match",
+        )
     if not said and within is not None:
-        raise Violation("between: match_range says no to a match", f"{case!r}: {within}")
+        raise Violation(
+            "between: match_range returns False for a span with a match",
+            f"{case!r}: {within}",
+            key="between: match_range says no to a match",
+        )
 
 
 def _utc(moment: Moment) -> Moment:

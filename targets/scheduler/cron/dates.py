@@ -17,6 +17,7 @@ from fuzzfarm.targets.scheduler.cron import instants, moments
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _DIFFERENCES: Final = ("", "", "Z", "+02:00", "-05:00", "+00:00", "+05:45", "-03:30", "+14:00")
@@ -70,18 +71,31 @@ def check(case: Case, subject: Cron) -> None:
     # There is no verdict where the data of the two time zone libraries differ.
     expected = [at for at in meant if instants.wall_of(at, place) == instants.wall_of(at, zone)]
     junk = case.form == "text" and case.behind
+    note("sent", given)
     try:
         trigger = DateTrigger(given, timezone=place)
     except ValueError as error:
         if junk:
             return
-        raise Violation("dates: refuses a date", f"{given!r} in {key}: {error}") from error
+        raise Violation(
+            "dates: rejects a valid date",
+            f"{given!r} in {key}: {error}",
+            key="dates: refuses a date",
+        ) from error
     found = trigger.get_next_fire_time(None, zones.moved(case.moment, library))
     shown = f"{given!r} in {key}: {found!r}"
     if junk:
-        raise Violation("dates: accepts what is no date", shown)
+        raise Violation(
+            "dates: accepts an invalid date", shown, key="dates: accepts what is no date"
+        )
     if expected and found.astimezone(UTC) not in expected:
-        raise Violation(f"dates: another instant than the {case.form} says", shown)
+        raise Violation(
+            f"dates: a date given as {case.form} fires at the wrong instant",
+            shown,
+            key=f"dates: another instant than the {case.form} says",
+            expected=" or ".join(map(str, expected)),
+            actual=str(found.astimezone(UTC)),
+        )
 
 
 def _given(case: Case, wall: Moment) -> tuple[str | datetime.date, tuple[Moment, ...]]:

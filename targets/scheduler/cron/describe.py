@@ -21,6 +21,7 @@ from fuzzfarm.targets.scheduler.cron.terms import FIVE, MONTHS, WEEKDAYS, Field,
 from fuzzfarm.targets.scheduler.cron.values import DAYS
 from fuzzfarm.targets.scheduler.cron.wording import Wording, wordings
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Refused
+from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Wording]
@@ -63,7 +64,7 @@ def check(case: Case, subject: Cron) -> None:
         words = subject.describe(text, wording)
     except Refused as refused:
         if proper and wording.part == "FULL":
-            raise Violation(
+            raise violation(
                 f"describe: refuses {naming.kinds(_placed(text))}",
                 f"{text!r}, {wording}: {refused}",
             ) from refused
@@ -104,11 +105,15 @@ def _has_zero(text: str) -> bool:
 
 def _is_sound(words: str, text: str, wording: Wording) -> None:
     if not words.strip() and wording.part in ("FULL", "TIMEOFDAY"):
-        raise Violation("describe: no words at all", f"{text!r}, {wording}")
+        raise Violation(
+            "describe: the description is empty",
+            f"{text!r}, {wording}",
+            key="describe: no words at all",
+        )
     for flaw, sign in _FLAWS:
         spoken = wording.locale_code == "en_US" or flaw == _FLAWS[0][0]
         if spoken and wording.part == "FULL" and sign.search(words):
-            raise Violation(f"describe: {flaw}", f"{text!r}, {wording}: {words!r}")
+            raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words)
 
 
 def _placed(text: str) -> dict[Field, str]:
@@ -134,11 +139,13 @@ def _says_all(words: str, text: str, wording: Wording) -> None:
     ]
     for what, word in wanted:
         if word not in words:
-            raise Violation(f"describe: {what} is not told", f"{text!r}, {wording}: {words!r}")
+            raise violation(
+                f"describe: {what} is not told", f"{text!r}, {wording}", expected=word, actual=words
+            )
     _joins(words, placed, text)
     for what, word in _strange(placed, wording):
         if re.search(rf"\b{word}\b", words):
-            raise Violation(f"describe: {what} too much", f"{text!r}, {wording}: {words!r}")
+            raise violation(f"describe: {what} too much", f"{text!r}, {wording}", actual=words)
 
 
 def _joins(words: str, placed: dict[Field, str], text: str) -> None:
@@ -155,7 +162,7 @@ def _joins(words: str, placed: dict[Field, str], text: str) -> None:
     either = not (day.startswith(_OPEN) or week.startswith(_OPEN))
     if (", or on " in words) != either:
         told = "both" if either else "either"
-        raise Violation(f"describe: {told} of two day fields must match", f"{text!r}: {words!r}")
+        raise violation(f"describe: {told} of two day fields must match", repr(text), actual=words)
 
 
 def _is_whole(field: Field, part: str) -> bool:
@@ -271,10 +278,14 @@ def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> 
         said = subject.describe(other, wording)
     except Refused as refused:
         raise Violation(
-            "describe: refuses the same with months as numbers", repr(text)
+            "describe: rejects an expression once its month names are replaced by numbers",
+            repr(text),
+            key="describe: refuses the same with months as numbers",
         ) from refused
     if said != words:
         raise Violation(
             "describe: months as numbers are described differently",
-            f"{text!r} {words!r}, {other!r} {said!r}",
+            f"{text!r} and {other!r}",
+            expected=words,
+            actual=said,
         )

@@ -67,11 +67,19 @@ def check(case: Case, subject: Cron) -> None:
         (_expanded(text, Options(hash_id=other), subject) is None) != (expanded is None)
         for other in _NAMES
     ):
-        raise Violation("hashes: accepted for one name, refused for another", repr(case))
+        raise Violation(
+            "hashes: an expression is accepted for one hash_id and rejected for another",
+            repr(case),
+            key="hashes: accepted for one name, refused for another",
+        )
     if expanded is None:
         return
     if _expanded(text, options, subject) != expanded:
-        raise Violation("hashes: not the same for the same name", repr(case))
+        raise Violation(
+            "hashes: the same hash_id expands to different values",
+            repr(case),
+            key="hashes: not the same for the same name",
+        )
     for field, part, found in zip(_PLACES, text.split(), expanded, strict=False):
         hashed = _HASH.fullmatch(part)
         if hashed is not None:
@@ -86,7 +94,11 @@ def _comes_once(word: str, options: Options, subject: Cron) -> None:
     apart = [later - earlier for earlier, later in itertools.pairwise(found)]
     if len(found) < 4 or not all(least <= time <= most for time in apart):
         shown = f"{word!r} {options!r}: {[str(moment) for moment in found]}"
-        raise Violation("hashes: a word does not come once in its period", shown)
+        raise Violation(
+            "hashes: a hashed nickname does not match once per period",
+            shown,
+            key="hashes: a word does not come once in its period",
+        )
 
 
 def _expanded(text: str, options: Options, subject: Cron) -> Sequence[Sequence[Any]] | None:
@@ -111,12 +123,24 @@ def _is_of_range(field: Field, hashed: re.Match[str], found: Sequence[Any], case
     values = values if list(found) == ["*"] else set(found)
     shown = f"{case!r}: {sorted(values)} for {hashed[0]!r} as {field.value[0]}"
     if not values <= set(range(low, high + 1)):
-        raise Violation("hashes: a value that is not of the range", shown)
+        raise Violation(
+            "hashes: a term expands to a value outside its range",
+            shown,
+            key="hashes: a value that is not of the range",
+        )
     if hashed[3] is None:
         if len(values) != 1:
-            raise Violation("hashes: more than one value", shown)
+            raise Violation(
+                "hashes: a term without a step expands to more than one value",
+                shown,
+                key="hashes: more than one value",
+            )
         return
     step = int(hashed[3])
     first = min(values)
     if first >= low + step or values != set(range(first, high + 1, step)):
-        raise Violation("hashes: a period is left out, or has two", shown)
+        raise Violation(
+            "hashes: a term with a step does not select exactly one value per step",
+            shown,
+            key="hashes: a period is left out, or has two",
+        )

@@ -15,7 +15,8 @@ from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, asked
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.scheduler.messages import violation
+from fuzzfarm.targets.toolkit.notes import note
 
 _YEAR: Final = datetime.timedelta(days=366)
 _OTHERS: Final = ("cron_bug", "from_start", "hash_id", "max_years")
@@ -51,6 +52,7 @@ def check(question: Question, subject: Cron) -> None:
     question = asked(question, subject, _OTHERS)
     reading = read(question.text, subject.dialect, question.options, question.start)
     near_end = not 60 < question.start.year < 9939
+    note("sent", question)
     try:
         said = subject.matches(question)
     except Refused as refused:
@@ -62,7 +64,7 @@ def check(question: Question, subject: Cron) -> None:
             return
         raise
     if reading.verdict == REFUSE:
-        raise Violation(f"parse: accepts {reading.reasons[0]}", repr(question))
+        raise violation(f"parse: accepts {reading.reasons[0]}", repr(question))
     if reading.schedule is None:
         return
     if question.start.tzinfo is not None and _at_change(question.start):
@@ -79,7 +81,7 @@ def check(question: Question, subject: Cron) -> None:
         field = reading.schedule.misses(wall)
         seconds = " with seconds" if len(question.text.split()) > 5 else ""
         what = f"true though the {field} is not due" if said else "false though it is due"
-        raise Violation(f"match: {what}{seconds}", repr(question))
+        raise violation(f"match: {what}{seconds}", repr(question), expected=right, actual=said)
 
 
 def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
@@ -93,7 +95,9 @@ def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
         right = any(first == moment for first, _ in instants.put_off(schedule, moment, zone))
     if said != right:
         told = "true though it is not due" if said else "false though it is due"
-        raise Violation(f"match: {told} at a change of the clock", repr(question))
+        raise violation(
+            f"match: {told} at a change of the clock", repr(question), expected=right, actual=said
+        )
 
 
 def _at_change(start: datetime.datetime) -> bool:

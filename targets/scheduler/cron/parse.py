@@ -14,6 +14,8 @@ from fuzzfarm.targets.scheduler.cron import naming, questions, texts
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, offered
+from fuzzfarm.targets.scheduler.messages import violation
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Options]
@@ -31,6 +33,8 @@ def check(case: Case, subject: Cron) -> None:
     text = case[0]
     options = offered(case[1], subject)
     reading = read(text, subject.dialect, options)
+    note("sent", text)
+    note("options", options)
     try:
         subject.parse(text, options)
     except Refused as refused:
@@ -39,12 +43,17 @@ def check(case: Case, subject: Cron) -> None:
             raise refusal(question, subject, refused) from refused
         return
     if reading.verdict == REFUSE:
-        raise Violation(f"parse: accepts {reading.reasons[0]}", f"{text!r} {options!r}")
+        raise violation(f"parse: accepts {reading.reasons[0]}", f"{text!r} {options!r}")
     if subject.possible is not None and reading.schedule is not None:
         there = _is_possible(reading.schedule)
         if subject.possible(text, options) != there:
             wrong = "refuses days that there are" if there else "accepts days that no month has"
-            raise Violation(f"parse: when strict, {wrong}", f"{text!r} {options!r}")
+            verdict = "rejects a possible date" if there else "accepts an impossible date"
+            raise Violation(
+                f"parse: strict validation {verdict}",
+                f"{text!r} {options!r}",
+                key=f"parse: when strict, {wrong}",
+            )
 
 
 def _is_possible(schedule: Schedule) -> bool:
@@ -74,4 +83,4 @@ def refusal(question: Question, subject: Cron, refused: Refused) -> Violation:
     dialect."""
     text, options = question.text, question.options
     blame = naming.refused(text, subject.dialect, options, accepting(subject, options))
-    return Violation(f"parse: refuses {blame}", f"{question!r}: {refused}")
+    return violation(f"parse: refuses {blame}", f"{question!r}: {refused}")

@@ -18,7 +18,9 @@ from fuzzfarm.targets.scheduler.cron import instants, moments, texts
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.cron.terms import WEEKDAYS, Field
 from fuzzfarm.targets.scheduler.implementation import Cron
+from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.scheduler.subjects import zones
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _NAMES: Final = ("year", "month", "day", "week", "day_of_week", "hour", "minute", "second")
@@ -95,6 +97,7 @@ def check(case: Case, subject: Cron) -> None:
     trigger = _made(case, zones.zone_in(library, zones.key_of(case.start)))
     if trigger is None:
         return
+    note("trigger", trigger)
     bounds = _bounds(case)
     now = start = zones.moved(case.start, library)
     last = None
@@ -187,15 +190,32 @@ def _is_right(
     if case.how == "calendar" and not behind:
         return  # the first fire time is the start date, even if that is in the past
     if found < before or (behind and found == before):
-        raise Violation(f"triggers: {case.how} does not move on", shown)
+        raise Violation(
+            f"triggers: the fire time of the {case.how!r} trigger does not advance",
+            shown,
+            key=f"triggers: {case.how} does not move on",
+        )
     if case.jitter and case.how == "cron":
         if high is not None and found > high:
-            raise Violation(f"triggers: {case.how} with jitter fires behind its end", shown)
+            raise Violation(
+                f"triggers: the {case.how!r} trigger with jitter fires after its end date",
+                shown,
+                key=f"triggers: {case.how} with jitter fires behind its end",
+            )
         return
     if (low is not None and found < low) or (high is not None and found > high):
-        raise Violation(f"triggers: {case.how} fires outside its dates", shown)
+        raise Violation(
+            f"triggers: the {case.how!r} trigger fires outside its start and end dates",
+            shown,
+            key=f"triggers: {case.how} fires outside its dates",
+        )
     if case.how == "interval" and behind and found - before != _seconds(case):
-        raise Violation("triggers: an interval is not kept", shown)
+        raise Violation(
+            "triggers: an interval is not kept",
+            shown,
+            expected=_seconds(case),
+            actual=found - before,
+        )
     if case.how in ("cron", "and"):
         _fits(case, found, shown)
         _misses_none(case, (before + (_NEXT if behind else 0 * _NEXT), found), bounds, shown)
@@ -211,7 +231,7 @@ def _fits(case: Case, found: Moment, shown: str) -> None:
         return
     for name, text in case.fields:
         if not _holds(name, text, wall):
-            raise Violation(f"triggers: the {name} is not asked for", shown)
+            raise violation(f"triggers: the {name} is not asked for", shown)
 
 
 def _misses_none(
@@ -233,11 +253,19 @@ def _misses_none(
         if all(_holds(name, text, whole) for name, text in case.fields if name in _NAMES[:5]):
             after = wall.time() if day == wall.date() else datetime.time()
             if _implied(case, whole) and any(_times(case, after, datetime.time.max)):
-                raise Violation("triggers: a day is passed over", shown)
+                raise Violation(
+                    "triggers: a matching day is skipped",
+                    shown,
+                    key="triggers: a day is passed over",
+                )
         day += datetime.timedelta(days=1)
     after = wall.time() if wall.date() == end.date() else datetime.time()
     if any(time < end.time() for time in _times(case, after, end.time())):
-        raise Violation("triggers: a time of the day is passed over", shown)
+        raise Violation(
+            "triggers: a matching time of day is skipped",
+            shown,
+            key="triggers: a time of the day is passed over",
+        )
 
 
 def _implied(case: Case, day: Moment) -> bool:

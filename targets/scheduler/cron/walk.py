@@ -24,6 +24,8 @@ from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, Reading, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import LIBRARIES, Cron, Question, Refused, asked
+from fuzzfarm.targets.scheduler.messages import violation
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _SECOND: Final = datetime.timedelta(seconds=1)
@@ -44,6 +46,14 @@ _NEEDED: Final[Mapping[str, tuple[str, object]]] = {
     "with a name to hash": ("hash_id", None),
 }
 """The options that a bug may depend on: the text in its crash key, then the name and default."""
+
+
+_NEEDED_WORDING: Final = {
+    "by another way": "through an alternative API call",
+    "as seconds": "with results as timestamps",
+    "with a name to hash": "with a hash_id",
+}
+"""The message text for the keys of `_NEEDED` that are not clear by themselves."""
 
 
 class OtherData(Exception):
@@ -77,6 +87,7 @@ def check_prev(question: Question, subject: Cron) -> None:
 def _check(question: Question, subject: Cron, upwards: bool) -> None:
     """Check the subject's answer, and report a violation for the simplest query that shows it."""
     question = asked(question, subject)
+    note("sent", question)
     try:
         _is_answered(question, subject, upwards)
     except Violation as broken:
@@ -90,7 +101,7 @@ def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool)
     that depends on an option gets its own.
     """
     broken, question = _by_first_library(broken, question, subject, upwards)
-    needs = ""
+    needs: list[str] = []
     for needed in ("a zone", *_NEEDED):
         plainer = _without(needed, question)
         if plainer == question:
@@ -102,8 +113,9 @@ def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool)
         except Exception:  # this is a different bug, which other inputs will report
             continue
         else:
-            needs += f", {needed}" if needed in _NEEDED else ""
-    return Violation(broken.oracle + needs, broken.detail)
+            needs += [needed] if needed in _NEEDED else []
+    wording = "".join(f", {_NEEDED_WORDING.get(needed, needed)}" for needed in needs)
+    return broken.extended(wording, key="".join(f", {needed}" for needed in needs))
 
 
 def _by_first_library(
@@ -156,7 +168,7 @@ def _is_answered(question: Question, subject: Cron, upwards: bool) -> None:
             return
         raise
     if reading.verdict == REFUSE:
-        raise Violation(f"parse: accepts {reading.reasons[0]}", _show(question))
+        raise violation(f"parse: accepts {reading.reasons[0]}", _show(question))
     with contextlib.suppress(OtherData):
         follow(question, reading, results, subject.dialect, (verb, upwards))
 
@@ -174,13 +186,21 @@ def follow(
     start = before = _utc(question.start)
     for result in results:  # checked first, because a scheduler that does not advance loops forever
         if (result.tzinfo is None) != (zone is None):
-            raise Violation(f"{verb}: the zone of the start is lost", _show(question, result))
+            raise Violation(
+                f"{verb}: one of the start and the result is naive, and the other is aware",
+                _show(question, result),
+                key=f"{verb}: the zone of the start is lost",
+            )
         found = _utc(result)
         if found == before or (found > before) != upwards:
             change = _at_change((before, before), zone, result, reading.schedule)
-            raise Violation(f"{verb}: does not move on{change}", _show(question, result))
+            raise violation(f"{verb}: does not move on{change}", _show(question, result))
         if upwards and result.year > dialect.last_year:
-            raise Violation(f"{verb}: goes on behind the last year", _show(question, result))
+            raise Violation(
+                f"{verb}: the result is after the last supported year",
+                _show(question, result),
+                key=f"{verb}: goes on behind the last year",
+            )
         before = found
     before = start
     strict = _is_strict(dialect, upwards, (start, _utc(results[-1]) if results else start), zone)
@@ -220,11 +240,15 @@ def _is_of_zone(moment: datetime.datetime, zone: datetime.tzinfo | None, verb: s
     wall = moment.replace(tzinfo=None, fold=0)
     if found.astimezone(moment.tzinfo).replace(tzinfo=None, fold=0) != wall:
         shown = _at_change((found, found), zone, moment)
-        raise Violation(f"{verb}: a time that its zone does not have{shown}", repr(moment))
+        raise violation(f"{verb}: a time that its zone does not have{shown}", repr(moment))
     if instants.wall_of(found, zone) != wall:
         if str(zone) in f"{moment.tzinfo} {moment.tzinfo!r}":
             raise OtherData(str(zone))
-        raise Violation(f"{verb}: a time of another zone", repr(moment))
+        raise Violation(
+            f"{verb}: the result is in a different time zone than the start",
+            repr(moment),
+            key=f"{verb}: a time of another zone",
+        )
 
 
 def _is_match(step: _Step, found: Moment, result: datetime.datetime) -> None:
@@ -232,14 +256,14 @@ def _is_match(step: _Step, found: Moment, result: datetime.datetime) -> None:
     field = step.schedule.misses(wall)
     if step.strict and not field and found not in instants.due(step.schedule, wall, step.zone):
         change = _at_change((found, found), step.zone, result, step.schedule)
-        raise Violation(
+        raise violation(
             f"{step.verb}: a time that comes twice runs twice{change}", _show(step.question, result)
         )
     if not field or _is_behind_gap(step, found):
         return
     change = _at_change((found, found), step.zone, result, step.schedule)
     about = _days_by(step.schedule) if field == "day" else _range_by(step.schedule)
-    raise Violation(
+    raise violation(
         f"{step.verb}: the {field} is not asked for{about}{change}", _show(step.question, result)
     )
 
@@ -261,9 +285,11 @@ def _nothing_between(step: _Step, found: Moment, result: datetime.datetime) -> N
     if missed is not None:
         change = _at_change((low, high), step.zone, result, step.schedule)
         where = "" if change else f" of another {_unit_apart(missed, result)}"
-        raise Violation(
+        raise violation(
             f"{step.verb}: a match{where} is passed over{_days_by(step.schedule)}{change}",
-            f"{_show(step.question, result)}, not {missed.isoformat()}",
+            _show(step.question),
+            expected=missed.isoformat(),
+            actual=result.isoformat(),
         )
 
 
@@ -323,9 +349,11 @@ def _gives_up_rightly(step: _Step, dialect: Dialect) -> None:
         return
     missed = _first_between(step, low, high, instants.spread(low, high, step.zone))
     if missed is not None:
-        raise Violation(
+        raise violation(
             f"{step.verb}: gives up though there is a match{_days_by(step.schedule)}",
-            f"{_show(step.question)}, not {missed.isoformat()}",
+            _show(step.question),
+            expected=missed.isoformat(),
+            actual=None,
         )
 
 

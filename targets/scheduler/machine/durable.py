@@ -14,6 +14,7 @@ from fuzzfarm.targets.scheduler.machine.operations import Operation, Outcome, be
 from fuzzfarm.targets.scheduler.machine.ours import Ours
 from fuzzfarm.targets.scheduler.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.machine.strategies import Damage
+from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.scheduler.reference.errors import Busy, SchedulerError
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -116,7 +117,11 @@ class DurableJobs(Jobs):
         if found.error == "full":
             self.last = f"{self.last} on a full disk"
             if self.ours.fired[before:]:
-                raise Violation("jobs: a job fires though its run is not saved", self.told())
+                raise Violation(
+                    "jobs: a job fires although its run was not saved",
+                    self.told(),
+                    key="jobs: a job fires though its run is not saved",
+                )
             return
         self.compare_outcomes(expected, found)
         self.note(operation, found.fired)
@@ -138,7 +143,11 @@ class DurableJobs(Jobs):
         second = self.ours.do(inner, 1) if waited else early[0]
         ran = [(run.name, run.slot_s) for run in (*first.fired, *second.fired)]
         if len(set(ran)) < len(ran):
-            raise Violation("jobs: both of two tickers fire for one match", self.told())
+            raise Violation(
+                "jobs: two scheduler instances both fire the same run",
+                self.told(),
+                key="jobs: both of two tickers fire for one match",
+            )
         for world in self.orders(outer, inner, (first, second), waited):
             if self.ours.jobs(0) == self.model.views(world):
                 self.note(outer, first.fired)
@@ -146,8 +155,9 @@ class DurableJobs(Jobs):
                 self.world = world
                 return
         raise Violation(
-            "jobs: two operations at once do what neither order of them does",
+            "jobs: the result of two concurrent operations matches neither sequential order",
             f"{outer}: {first}; {inner}: {second}; {self.ours.jobs(0)} {self.told()}",
+            key="jobs: two operations at once do what neither order of them does",
         )
 
     @precondition(lambda self: self.world)
@@ -181,7 +191,9 @@ class DurableJobs(Jobs):
         self.last = "damage of both copies"
         if found.error != "corrupt" or [disk.file(copy) for copy in COPIES] != bad:
             raise Violation(
-                "jobs: both copies are damaged, and it goes on", f"{found}: {operation}"
+                "jobs: the scheduler continues although both copies of the job file are corrupt",
+                f"{found}: {operation}",
+                key="jobs: both copies are damaged, and it goes on",
             )
         for copy, held in zip(COPIES, good, strict=True):
             disk.damage(copy, held)
@@ -198,15 +210,25 @@ class DurableJobs(Jobs):
         if shown == self.model.views(world):
             if fired and fired != expected.fired:
                 raise Violation(
-                    "jobs: with a death in it a tick fires for other slots", self.told()
+                    "jobs: a tick that is interrupted by a crash fires the wrong runs",
+                    self.told(),
+                    key="jobs: with a death in it a tick fires for other slots",
                 )
             self.note(operation, fired)
             self.world = world
         elif fired:
-            raise Violation("jobs: a job fires though its run is not saved", self.told())
+            raise Violation(
+                "jobs: a job fires although its run was not saved",
+                self.told(),
+                key="jobs: a job fires though its run is not saved",
+            )
         elif shown != self.model.views(self.world):
             raise Violation(
-                "jobs: a death leaves neither the old jobs nor the new", f"{shown}: {self.told()}"
+                "jobs: a crash leaves neither the old nor the new jobs",
+                self.told(),
+                key="jobs: a death leaves neither the old jobs nor the new",
+                expected=[self.model.views(self.world), self.model.views(world)],
+                actual=shown,
             )
 
     def readable(self) -> None:
@@ -214,7 +236,7 @@ class DurableJobs(Jobs):
         try:
             self.ours.jobs(0)
         except SchedulerError as error:
-            raise Violation(
+            raise violation(
                 f"jobs: after {self.last}: {type(error).__name__}", str(error)
             ) from error
 

@@ -50,12 +50,24 @@ def check(steps: list[Step], _subject: Cron) -> None:
         for step in steps:
             found, expected = _done(folder, step), _done(memory, step)
             if found != expected:
-                raise Violation(f"folder: {step[0]} is wrong", f"{found}, not {expected}: {steps}")
+                raise Violation(
+                    f"folder: {step[0]} differs from the in-memory disk",
+                    f"{steps}",
+                    key=f"folder: {step[0]} is wrong",
+                    expected=expected,
+                    actual=found,
+                )
             if step[0] == "lock":
                 _keeps_out(folder, other, steps)
         for file in _NAMES:
             if other.read(file) != memory.file(file):
-                raise Violation("folder: a file is not what it was made", f"{file}: {steps}")
+                raise Violation(
+                    "folder: a file has the wrong content",
+                    f"{file}: {steps}",
+                    key="folder: a file is not what it was made",
+                    expected=memory.file(file),
+                    actual=other.read(file),
+                )
 
 
 def _done(disk: Disk, step: Step) -> object:
@@ -84,7 +96,11 @@ def _keeps_out(folder: Folder, other: Folder, steps: list[Step]) -> None:
         try:
             with folder.locked():
                 if _can_lock(other):
-                    raise Violation("folder: two hold the lock", f"{steps}")
+                    raise Violation(
+                        "folder: two instances hold the lock at once",
+                        f"{steps}",
+                        key="folder: two hold the lock",
+                    )
                 if fails:
                     raise KeyError
         except KeyError:

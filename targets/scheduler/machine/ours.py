@@ -86,8 +86,10 @@ class Ours:
                     returned = [Fired(run.slot_s, run.name) for run in scheduler.tick()]
                     if returned != self.fired[len(self.fired) - len(returned) :]:
                         raise Violation(
-                            "jobs: a tick fires otherwise than it says",
-                            f"{returned} {self.fired}",
+                            "jobs: a tick returns different runs than it fired",
+                            key="jobs: a tick fires otherwise than it says",
+                            expected=self.fired[-len(returned) :],
+                            actual=returned,
                         )
                     return Outcome(fired=tuple(returned))
                 case Modify() | Finish() | Carry():

@@ -25,6 +25,8 @@ from fuzzfarm.targets.scheduler.machine.operations import (
     word,
 )
 from fuzzfarm.targets.scheduler.machine.timetable import Timetable
+from fuzzfarm.targets.scheduler.messages import violation
+from fuzzfarm.targets.toolkit import notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNSAID: Final = ("text", "last_s", "runs")
@@ -160,6 +162,7 @@ class Jobs(RuleBasedStateMachine):
         """Run one operation on both the subject and the model, and compare the outcomes."""
         world, expected = self.model.step(self.world, operation, self.subject.now_s())
         self.last = word(operation)
+        notes.note("sent", lambda: f"{operation} at {self.subject.now_s()}")
         found = self.subject.do(operation, ticker)
         self.compare_outcomes(expected, found)
         self.note(operation, found.fired)
@@ -176,13 +179,19 @@ class Jobs(RuleBasedStateMachine):
     def compare_outcomes(self, expected: Outcome, found: Outcome) -> None:
         """Raise a violation if the error or the firings differ from those of the model."""
         if found.error != expected.error:
+            actual, wanted = found.error or "done", expected.error or "done"
             raise Violation(
-                f"jobs: {self.last}: {found.error or 'done'} instead of {expected.error or 'done'}",
+                f"jobs: {self.last} has the wrong outcome",
                 self.told(),
+                key=f"jobs: {self.last}: {actual} instead of {wanted}",
+                expected=wanted,
+                actual=actual,
             )
         wrong = self.wrong_firing(expected.fired, found.fired)
         if wrong:
-            raise Violation(f"jobs: {wrong}", f"{found.fired} instead of {expected.fired}")
+            raise violation(
+                f"jobs: {wrong}", self.told(), expected=expected.fired, actual=found.fired
+            )
 
     def wrong_firing(self, expected: tuple[Fired, ...], found: tuple[Fired, ...]) -> str:
         """Describe how the firings differ from the expected ones, or return an empty string."""
@@ -209,17 +218,20 @@ class Jobs(RuleBasedStateMachine):
     def compare_jobs(self, expected: Mapping[str, View], found: Mapping[str, View]) -> None:
         """Raise a violation if the job names or any reported field differ from the model."""
         where = f"jobs: after {self.last}"
+        names = {"expected": sorted(expected), "actual": sorted(found)}
         if set(found) - set(expected):
-            raise Violation(f"{where}: a job too many", f"{sorted(found)}: {self.told()}")
+            raise violation(f"{where}: a job too many", self.told(), **names)
         if set(expected) - set(found):
-            raise Violation(f"{where}: a job is lost", f"{sorted(found)}: {self.told()}")
+            raise violation(f"{where}: a job is lost", self.told(), **names)
         for name, view in expected.items():
             for field in ("enabled", "text", "next_s", "last_s", "runs"):
                 wanted, shown = getattr(view, field), getattr(found[name], field)
                 if wanted != shown and not (shown is None and field in _UNSAID):
-                    raise Violation(
+                    raise violation(
                         f"{where}: {field} is wrong",
-                        f"{shown}, not {wanted}: {view.text}; {self.told()}",
+                        f"job {name!r} {self.told()}",
+                        expected=wanted,
+                        actual=shown,
                     )
 
     def told(self) -> str:

@@ -202,7 +202,7 @@ class Theirs:
         else:
             slept = seconds <= due_s + 1 and (seconds > 0 or due_s <= 1)
         if not slept:
-            shown = f"{seconds} s at {self._moment()}, though a job is due after {due_s} s"
+            shown = f"it waits {seconds} s at {self._moment()}, but a job is due in {due_s} s"
             early = dues and seconds == 0
             what = "does not sleep until a job is due" if early else "sleeps while a job is due"
             raise Violation(f"jobs: the scheduler {what}", shown)

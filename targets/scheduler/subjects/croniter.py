@@ -243,7 +243,11 @@ class _Adapter:
         while True:
             found = getattr(made, f"get_{way}")(wanted)
             if route == "turn" and made.get_current(wanted) != found:
-                raise Violation(f"{way}: get_current is not what was returned", repr(found))
+                raise Violation(
+                    f"{way}: get_current differs from the last result",
+                    repr(found),
+                    key=f"{way}: get_current is not what was returned",
+                )
             yield found
 
     def restarted(
@@ -287,7 +291,13 @@ class _Adapter:
             ahead = step(wanted, update_current=False)
             found = step(wanted)
             if ahead != found:
-                raise Violation(f"{way}: a look ahead is not what follows", repr(question))
+                raise Violation(
+                    f"{way}: update_current=False changes the result",
+                    repr(question),
+                    key=f"{way}: a look ahead is not what follows",
+                    expected=found,
+                    actual=ahead,
+                )
             yield found
 
     def elsewhere(self, question: Question, start: datetime.datetime) -> Any:

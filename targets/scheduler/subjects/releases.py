@@ -37,7 +37,10 @@ def check_length(error: ValueError) -> None:
     hide them.
     """
     if _TOO_LONG in str(error):
-        raise Violation("parse: a number of thousands of digits has no documented error") from error
+        raise Violation(
+            "parse: a number with thousands of digits raises an undocumented ValueError",
+            key="parse: a number of thousands of digits has no documented error",
+        ) from error
 
 
 def known_to(function: Callable[..., Any], wanted: Mapping[str, Any]) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, R
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
 from fuzzfarm.targets.scheduler.subjects import reference
-from fuzzfarm.targets.toolkit import faults, references
+from fuzzfarm.targets.toolkit import faults, notes, references
 from fuzzfarm.targets.toolkit.kinds import Property
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -81,9 +81,9 @@ def answers(*moments: datetime.datetime) -> Callable[[Question], tuple[datetime.
 def test_the_calendar_is_searched_to_its_ends() -> None:
     """A search that ends a year too early is seen, whichever end it is."""
     silent = lying(following=answers(), preceding=answers())
-    with pytest.raises(Violation, match="next: gives up though there is a match"):
+    with pytest.raises(Violation, match="next: the search ends although there is a match"):
         walk.check_next(asked("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
-    with pytest.raises(Violation, match="prev: gives up though there is a match"):
+    with pytest.raises(Violation, match="prev: the search ends although there is a match"):
         walk.check_prev(asked("0 0 1 2 *", datetime.datetime(1, 12, 31)), silent)
 
 
@@ -108,6 +108,21 @@ def test_a_wrong_answer_is_named(moments: tuple[datetime.datetime, ...], broken:
     assert caught.value.oracle == broken
 
 
+def test_a_finding_shows_the_query_and_both_times(monkeypatch: pytest.MonkeyPatch) -> None:
+    lines: list[str] = []
+    monkeypatch.setattr(notes, "_sink", lines.append)
+    right, late = (answers(NOON.replace(day=day, hour=0)) for day in (2, 3))
+    subject = lying(following=lambda query: (late if query.options.floats else right)(query))
+    question = Question("0 0 * * *", NOON, options=Options(floats=True))
+    with pytest.raises(Violation) as caught:
+        walk.check_next(question, subject)
+    assert lines == [f"sent: {question!r}"]
+    assert caught.value.oracle == "next: a match of another day is passed over, as seconds"
+    first, *values = str(caught.value).splitlines()
+    assert first.startswith("next: a match in another day is skipped, with results as timestamps")
+    assert values == ["  expected: '2024-01-02T00:00:00'", "  actual:   '2024-01-03T00:00:00'"]
+
+
 def test_a_right_answer_passes() -> None:
     subject = lying(following=answers(NOON.replace(day=2, hour=0), NOON.replace(day=3, hour=0)))
     walk.check_next(asked("0 0 * * *", count=2), subject)
@@ -125,9 +140,9 @@ def test_refusing_and_accepting_wrongly_are_seen() -> None:
     def refuses(text: str, _options: Options) -> object:
         raise Refused(text)
 
-    with pytest.raises(Violation, match="parse: refuses"):
+    with pytest.raises(Violation, match="parse: rejects a valid expression"):
         parse.check(("* * * * *", Options()), lying(parse=refuses))
-    with pytest.raises(Violation, match="parse: accepts a step of 0"):
+    with pytest.raises(Violation, match="parse: accepts an invalid expression: a step of 0"):
         parse.check(("*/0 * * * *", Options()), lying(parse=lambda *_given: None))
 
 
@@ -142,12 +157,12 @@ def test_strict_validation_is_held_to_the_calendar(text: str, there: bool) -> No
         return lying(**reads, possible=lambda *_: possible)
 
     parse.check((text, Options()), says(there))
-    with pytest.raises(Violation, match="parse: when strict"):
+    with pytest.raises(Violation, match="parse: strict validation"):
         parse.check((text, Options()), says(not there))
 
 
 def test_a_wrong_match_is_seen() -> None:
-    with pytest.raises(Violation, match="match: true though"):
+    with pytest.raises(Violation, match="match: returns True although"):
         match.check(asked("0 0 * * *"), lying(matches=lambda _question: True))
 
 
@@ -164,19 +179,19 @@ def test_words_that_leave_something_out_are_seen() -> None:
     describe.check(("0 12 * * 6,*/1", Wording()), says("At 12:00"))
     describe.check(("0 12 24,*/1 * 0-5", Wording()), says("At 12:00"))
     for words, broken in (
-        ("At 12:00", "a weekday of a term value is not told"),
-        ("At 12:00, only on Monday and Friday", "a weekday too much"),
-        ("At 11:00, only on Monday", "the time of day is not told"),
+        ("At 12:00", "a weekday in a term of kind value is missing"),
+        ("At 12:00, only on Monday and Friday", "a weekday is mentioned that"),
+        ("At 11:00, only on Monday", "the time of day is missing"),
         ("At 12:00, , only on Monday", "two commas in a row"),
-        ("At 12:00 on the -1th day, only on Monday", "a number below zero"),
+        ("At 12:00 on the -1th day, only on Monday", "a negative number"),
     ):
         with pytest.raises(Violation, match=broken):
             describe.check(("0 12 * * 1", Wording()), says(words))
     for text, words, broken in (
-        ("0 12 13 * 1", "At 12:00, on day 13, only on Monday", "both of two day fields"),
-        ("0 12 */2 * 1", "At 12:00, every 2 days, or on Monday", "either of two day fields"),
+        ("0 12 13 * 1", "At 12:00, on day 13, only on Monday", "'and' instead of 'or'"),
+        ("0 12 */2 * 1", "At 12:00, every 2 days, or on Monday", "'or' instead of 'and'"),
         ("0 9-17 * * *", "Between 09:00 and 17:59", "the minute of a range of hours"),
-        ("*/4,0-9/3 * * * *", "At every 4 minutes and every 3 minutes", "two beginnings"),
+        ("*/4,0-9/3 * * * *", "At every 4 minutes and every 3 minutes", "'at' with 'every'"),
     ):
         with pytest.raises(Violation, match=broken):
             describe.check((text, Wording()), says(words))
@@ -201,10 +216,10 @@ def test_a_date_that_is_read_wrongly_is_seen(monkeypatch: pytest.MonkeyPatch) ->
     late = datetime.timedelta(hours=2)
     monkeypatch.setattr(date, "convert_to_datetime", lambda *given: read(*given) + late)
     for case in cases:
-        with pytest.raises(Violation, match="dates: another instant than the"):
+        with pytest.raises(Violation, match="fires at the wrong instant"):
             dates.check(case, subject)
     monkeypatch.setattr(date, "convert_to_datetime", lambda *_given: moment)
-    with pytest.raises(Violation, match="dates: accepts what is no date"):
+    with pytest.raises(Violation, match="dates: accepts an invalid date"):
         dates.check(dataclasses.replace(plain, behind="x"), subject)
 
 

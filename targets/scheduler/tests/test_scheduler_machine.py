@@ -61,7 +61,7 @@ def test_a_tick_that_fires_in_another_order_than_it_says_is_seen(
 ) -> None:
     fire_all = Scheduler._fire_all
     monkeypatch.setattr(Scheduler, "_fire_all", lambda self, runs: fire_all(self, runs[::-1]))
-    with pytest.raises(Violation, match="a tick fires otherwise than it says"):
+    with pytest.raises(Violation, match="a tick returns different runs than it fired"):
         run(REFERENCE, 200)
 
 
