@@ -24,7 +24,7 @@ ENDS: Final = (200, 403, 500, 504, 507)
 def check(data: bytes, runtime: Runtime) -> None:
     """Deploy `data`, and check the verdict, the reported hash and the status of one call."""
     expected = verdict(data)
-    note("sent", lambda: f"POST deploy with a module of {len(data)} bytes")
+    note("module", data)
     note("validation error", expected if isinstance(expected, str) else None)
     try:
         response = runtime.deploy("a", data, config={"timeout_s": 1, "memory_mb": 16})

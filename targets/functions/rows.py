@@ -20,7 +20,6 @@ from fuzzfarm.targets.functions.runtime import Response, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
 from fuzzfarm.targets.sql.rows import QUERIES, STEPS, TABLES
 from fuzzfarm.targets.toolkit import drawing
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CANARY: Final = "canary"
@@ -69,7 +68,6 @@ def strategy() -> st.SearchStrategy[tuple[str | None, list[str]]]:
 def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
     """Run the statements, and check their results, their effects and the rows of other owners."""
     user, texts = plan
-    note("user", user)
     with runtime.case():
         for table, rows in TABLES.items():
             own = [(number, *row, user) for number, row in enumerate(rows)]
@@ -81,7 +79,6 @@ def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
         for text in texts:
             if user == SERVICE and text in _SLY:
                 continue
-            note("sent", text)
             response = runtime.sql(re.sub(r"\bt[12]\b", r"{\g<0>}", text), user)
             after = _tables(runtime)
             if user != SERVICE:

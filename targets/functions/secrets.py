@@ -15,7 +15,6 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MARK: Final = "***REDACTED***"
@@ -52,7 +51,7 @@ class Plan:
     """The channel that the guest uses: `log`, `panic`, `query`, or `long log`, which is
     truncated."""
     history: str
-    """How the runtime got the secret: `deployed`, `updated`, or deployed and then `restarted`."""
+    """The way in which the runtime got the secret: `deployed`, `updated` or `restarted`."""
 
 
 def _secret(alphabet: str, size: int, seed: int) -> str:
@@ -88,7 +87,6 @@ def check(plan: Plan, runtime: Runtime) -> None:
         "panic": {"panic": f"<{said}>"},
         "query": {"query": {"sql": f"SELECT * FROM `<{said}>`"}},
     }
-    note("sent", bodies[plan.way])
     with runtime.case():
         seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)
     leaks = {*_pieces(plan.secret, "plain"), *_pieces(plan.secret, plan.form)}

@@ -8,7 +8,6 @@ from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.machine.model import Json
 from fuzzfarm.targets.functions.runtime import ROOT, Response, Runtime, encoded
 from fuzzfarm.targets.functions.tokens import SERVICE, token
-from fuzzfarm.targets.toolkit.notes import note
 
 FIELDS: Final[dict[str, list[Json]]] = {
     "module": [{"wasm": it} for it in ("", "AGFzbQ==", "not base64!", 7)],
@@ -37,17 +36,14 @@ def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
     what, new = f"machine: a bad {kind}", runtime.named("extra")
     good = {"name": new, "wasm": encoded(guest("hello")), "trigger": {"type": "http"}}
     for fields in FIELDS.get(kind, ()):
-        note("sent", fields)
         runtime.ask("POST", "deploy", good | fields).expect(400, what)
         if there:
             runtime.ask("PATCH", there, {"enabled": False, **fields}).expect(400, what)
     if kind == "name":
         for name in ("", None, f"1{new}", f"{new}A", f"{new}\n", f"{new}/x", new.ljust(65, "x")):
-            note("sent", {"name": name})
             runtime.ask("POST", "deploy", good | {"name": name}).expect(400, what)
     if kind == "body":
         for body in (b"{", b"[]", b"\xff", b"[" * 100_000):
-            note("sent", body)
             runtime.ask("POST", "deploy", body).expect(400, what)
     if kind == "rights":
         _require_rights(runtime, there or new)

@@ -15,7 +15,6 @@ from fuzzfarm.targets.functions.machine.compare import require_function, require
 from fuzzfarm.targets.functions.machine.model import BROKEN, OWNED, PERIODS_S, Expected, Json, id_of
 from fuzzfarm.targets.functions.runtime import ROOT, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 OPERATIONS: Final = ("INSERT", "UPDATE", "DELETE")
@@ -205,7 +204,6 @@ class Functions(RuleBasedStateMachine):
             )
         else:
             text, changes = "DELETE FROM {t1}", [(it, None) for it in own]
-        note("sent", text)
         response = self.runtime.sql(text, user, panic=then_panic or None)
         response.expect(500 if then_panic else 200, "machine: a change of rows")
         event = {"trigger": "database", "table": self.runtime.named("t1"), "operation": operation}

@@ -78,14 +78,16 @@ def test_faults_are_seen(runtime, names):
             PLAYS[names](runtime)
 
 
-def test_a_finding_shows_the_statement_and_both_statuses(runtime, monkeypatch):
+def test_a_finding_shows_the_module_and_both_statuses(runtime, monkeypatch):
     lines = []
     monkeypatch.setattr(notes, "_sink", lines.append)
-    with faults.planted("anonymous-let-in"), pytest.raises(Violation) as caught:
-        PLAYS["anonymous-let-in"](runtime)
-    assert lines == ["user: None", "sent: 'SELECT * FROM t1'"]
-    assert caught.value.oracle == "rows: a statement of nobody: 200 instead of 401"
-    assert str(caught.value).endswith("invoke/sql returned b'[]'\n  expected: 401\n  actual:   200")
+    with faults.planted("invalid-deployed"), pytest.raises(Violation) as caught:
+        deploy.check(b"(module)", runtime)
+    reason = deploy.verdict(b"(module)")
+    assert lines == ["module: b'(module)'", f"validation error: {reason!r}"]
+    assert caught.value.oracle == f"deploy: an invalid module ({reason}): 201 instead of 400"
+    assert "wrong HTTP status: POST /functions/v1/deploy returned b'{" in str(caught.value)
+    assert str(caught.value).endswith("\n  expected: 400\n  actual:   201")
 
 
 def test_a_huge_opcode_is_not_taken_for_its_low_bits(runtime):

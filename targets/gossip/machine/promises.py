@@ -8,7 +8,6 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.machine.places import Place
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
@@ -59,14 +58,11 @@ class Promises:
     def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
         value = (b"%d" % self._count).ljust(size, b".")
-        if key in WATCHED:
-            note("write", lambda: f"{place.name} sets {key} to {_told(value)}")
         place.store.set(key, value, ttl_s)
         self._values[value] = self._note(place, key, value, ttl_s)
 
     def delete(self, place: Place, key: str) -> None:
         """Delete a key."""
-        note("write", f"{place.name} deletes {key}")
         place.store.delete(key)
         self._note(place, key, None, None)
 

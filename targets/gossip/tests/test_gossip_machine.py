@@ -10,7 +10,7 @@ from fuzzfarm.targets.gossip.machine import machine
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.gossip.subjects import reference
 from fuzzfarm.targets.tests import machines
-from fuzzfarm.targets.toolkit import faults, notes
+from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 A, B = {"one": 0}, {"one": 1}
@@ -76,12 +76,9 @@ def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
         play(name)
 
 
-def test_a_finding_shows_the_writes_and_the_allowed_values(monkeypatch) -> None:
-    lines: list[str] = []
-    monkeypatch.setattr(notes, "_sink", lines.append)
+def test_a_finding_shows_the_allowed_values() -> None:
     with faults.planted("deletes-only-its-own"), pytest.raises(Violation) as caught:
         play("deletes-only-its-own")
-    assert lines == ["write: \"a sets x to b'0' of 1 bytes\"", "write: 'b deletes x'"]
     assert caught.value.oracle == "gossip: all agree on a value that is over"
     assert "keep an outdated value: key x\n  expected: 'nothing'\n" in str(caught.value)
 

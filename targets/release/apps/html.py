@@ -26,9 +26,9 @@ class Form:
     """The names of all fields that can be sent."""
 
     def filled(self, told: Mapping[str, str]) -> list[tuple[str, str]]:
-        """Return the fields to send after filling in `told`.
+        """Return the fields to send after filling in the given values.
 
-        The first submit button is pressed unless `told` names another.
+        The first submit button is pressed unless the values name another.
         """
         pressed = [] if any(name in told for name, _ in self.buttons) else self.buttons[:1]
         kept = [pair for pair in (*self.fields, *pressed) if pair[0] and pair[0] not in told]

@@ -23,7 +23,6 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, o
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of, library_of
 from fuzzfarm.targets.scheduler.subjects.releases import known_to
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _MOST: Final = 40
@@ -67,7 +66,6 @@ def check(case: Case, subject: Cron) -> None:
     if reading.schedule is None or not 100 < start.year < 9900 or not span:
         return
     question = Question(text, start, _MOST, options)
-    note("sent", question)
     start = zones.moved(start, library_of(options, subject.release))
     stop = start + span
     if start.tzinfo is not None:

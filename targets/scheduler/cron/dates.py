@@ -17,7 +17,6 @@ from fuzzfarm.targets.scheduler.cron import instants, moments
 from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _DIFFERENCES: Final = ("", "", "Z", "+02:00", "-05:00", "+00:00", "+05:45", "-03:30", "+14:00")
@@ -71,7 +70,6 @@ def check(case: Case, subject: Cron) -> None:
     # There is no verdict where the data of the two time zone libraries differ.
     expected = [at for at in meant if instants.wall_of(at, place) == instants.wall_of(at, zone)]
     junk = case.form == "text" and case.behind
-    note("sent", given)
     try:
         trigger = DateTrigger(given, timezone=place)
     except ValueError as error:

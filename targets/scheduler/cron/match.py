@@ -16,7 +16,6 @@ from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, asked
 from fuzzfarm.targets.scheduler.messages import violation
-from fuzzfarm.targets.toolkit.notes import note
 
 _YEAR: Final = datetime.timedelta(days=366)
 _OTHERS: Final = ("cron_bug", "from_start", "hash_id", "max_years")
@@ -52,7 +51,6 @@ def check(question: Question, subject: Cron) -> None:
     question = asked(question, subject, _OTHERS)
     reading = read(question.text, subject.dialect, question.options, question.start)
     near_end = not 60 < question.start.year < 9939
-    note("sent", question)
     try:
         said = subject.matches(question)
     except Refused as refused:

@@ -15,7 +15,6 @@ from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, offered
 from fuzzfarm.targets.scheduler.messages import violation
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Options]
@@ -33,8 +32,6 @@ def check(case: Case, subject: Cron) -> None:
     text = case[0]
     options = offered(case[1], subject)
     reading = read(text, subject.dialect, options)
-    note("sent", text)
-    note("options", options)
     try:
         subject.parse(text, options)
     except Refused as refused:

@@ -20,7 +20,6 @@ from fuzzfarm.targets.scheduler.cron.terms import WEEKDAYS, Field
 from fuzzfarm.targets.scheduler.implementation import Cron
 from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.scheduler.subjects import zones
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _NAMES: Final = ("year", "month", "day", "week", "day_of_week", "hour", "minute", "second")
@@ -97,7 +96,6 @@ def check(case: Case, subject: Cron) -> None:
     trigger = _made(case, zones.zone_in(library, zones.key_of(case.start)))
     if trigger is None:
         return
-    note("trigger", trigger)
     bounds = _bounds(case)
     now = start = zones.moved(case.start, library)
     last = None

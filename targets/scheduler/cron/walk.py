@@ -25,7 +25,6 @@ from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, Reading, rea
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
 from fuzzfarm.targets.scheduler.implementation import LIBRARIES, Cron, Question, Refused, asked
 from fuzzfarm.targets.scheduler.messages import violation
-from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _SECOND: Final = datetime.timedelta(seconds=1)
@@ -87,7 +86,6 @@ def check_prev(question: Question, subject: Cron) -> None:
 def _check(question: Question, subject: Cron, upwards: bool) -> None:
     """Check the subject's answer, and report a violation for the simplest query that shows it."""
     question = asked(question, subject)
-    note("sent", question)
     try:
         _is_answered(question, subject, upwards)
     except Violation as broken:

@@ -26,7 +26,6 @@ from fuzzfarm.targets.scheduler.machine.operations import (
 )
 from fuzzfarm.targets.scheduler.machine.timetable import Timetable
 from fuzzfarm.targets.scheduler.messages import violation
-from fuzzfarm.targets.toolkit import notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNSAID: Final = ("text", "last_s", "runs")
@@ -162,7 +161,6 @@ class Jobs(RuleBasedStateMachine):
         """Run one operation on both the subject and the model, and compare the outcomes."""
         world, expected = self.model.step(self.world, operation, self.subject.now_s())
         self.last = word(operation)
-        notes.note("sent", lambda: f"{operation} at {self.subject.now_s()}")
         found = self.subject.do(operation, ticker)
         self.compare_outcomes(expected, found)
         self.note(operation, found.fired)

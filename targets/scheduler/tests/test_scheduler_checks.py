@@ -19,7 +19,7 @@ from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, R
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
 from fuzzfarm.targets.scheduler.subjects import reference
-from fuzzfarm.targets.toolkit import faults, notes, references
+from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Property
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -108,15 +108,12 @@ def test_a_wrong_answer_is_named(moments: tuple[datetime.datetime, ...], broken:
     assert caught.value.oracle == broken
 
 
-def test_a_finding_shows_the_query_and_both_times(monkeypatch: pytest.MonkeyPatch) -> None:
-    lines: list[str] = []
-    monkeypatch.setattr(notes, "_sink", lines.append)
+def test_a_finding_shows_both_times_and_the_option_that_it_needs() -> None:
     right, late = (answers(NOON.replace(day=day, hour=0)) for day in (2, 3))
     subject = lying(following=lambda query: (late if query.options.floats else right)(query))
     question = Question("0 0 * * *", NOON, options=Options(floats=True))
     with pytest.raises(Violation) as caught:
         walk.check_next(question, subject)
-    assert lines == [f"sent: {question!r}"]
     assert caught.value.oracle == "next: a match of another day is passed over, as seconds"
     first, *values = str(caught.value).splitlines()
     assert first.startswith("next: a match in another day is skipped, with results as timestamps")
