@@ -1,4 +1,4 @@
-"""The suite `bench`: times as a client sees them, each beside wasmtime called directly."""
+"""The suite `bench`, which compares client-side latencies with direct calls to wasmtime."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ from fuzzfarm.targets.toolkit import machine_load
 
 TOGETHER: Final = 110
 MEETING_S: Final = 30
-"""Seconds within which all of those calls have to begin."""
+"""The seconds within which all concurrent calls of the scenario `together` must have started."""
 LEAST_RATE: Final = 50
 
 
 def check(data: bytes, subject: Runtime) -> str:
-    """Figures of a scenario of this suite. Violation when it fails."""
+    """Run a benchmark scenario. Return its measurements or raise a violation."""
     return stress.run(SCENARIOS, data, subject)
 
 
 class _Direct:
-    """wasmtime with the settings of the reference, and host functions that do nothing."""
+    """The baseline: wasmtime with the reference runtime's settings and empty host functions."""
 
     def __init__(self) -> None:
         self._engine = Sandbox().engine
@@ -54,7 +54,7 @@ class _Direct:
 def _times_ms(
     baseline: machine_load.Baseline, rounds: int, *sides: Callable[[], object]
 ) -> list[list[float]]:
-    """Milliseconds of each side in each round; they take turns."""
+    """Call the functions alternately, and return each function's times in milliseconds."""
     times: list[list[float]] = [[] for _ in sides]
     for _ in range(max(rounds, 20)):
         baseline.sample()
@@ -72,8 +72,8 @@ def _judged(
         statistics.quantiles(ours, n=20)[-1],
         *map(statistics.median, (ours, direct)),
     )
-    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times wasmtime's own"
-    told = f"{told} {least:.2f} ms"
+    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times the baseline"
+    told = f"{told} of {least:.2f} ms for wasmtime alone"
     if high >= most_ms:
         baseline.excuse(high / 1000, most_ms / 1000, told, fastest_s=min(ours) / 1000)
     return high < most_ms, told
@@ -110,7 +110,7 @@ def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
     _, hosted, recorded, _ = map(statistics.median, times)
     return is_kept, (
         f"{told}; the reference takes {hosted:.2f} ms with limits and host functions, "
-        f"{recorded:.2f} ms with token and record, before HTTP"
+        f"{recorded:.2f} ms with authentication and the call record, excluding HTTP"
     )
 
 
@@ -123,14 +123,16 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
     baseline.sample()
     took_s = stress.crowd(4, work)
     rate = 4 * each / took_s
-    told = f"{rate:,.0f} calls a second, of 4 clients"
+    told = f"{rate:,.0f} calls a second from 4 clients"
     if rate <= LEAST_RATE:
         baseline.excuse(took_s, 4 * each / LEAST_RATE, told)
     return rate > LEAST_RATE, told
 
 
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
-    """Each call ends only when all have begun: a runtime that queues them runs out of time."""
+    """Run calls that each wait until all have started, so that a runtime that queues them times
+    out.
+    """
     runtime.rows("CREATE TABLE {t1} (v INT)")
     baseline = machine_load.Baseline()
     timeout_s = math.ceil(baseline.timeout_s(MEETING_S))
@@ -141,7 +143,7 @@ def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     body, found = {key: {"sql": runtime.spelled(text)} for key, text in texts.items()}, []
     stress.crowd(TOGETHER, lambda _: found.append(runtime.invoke("b", body).status))
     met = found.count(200)
-    told = f"{met} of {TOGETHER} calls have waited for one another"
+    told = f"{met} of {TOGETHER} calls ran at the same time"
     if 504 in found:
         baseline.excuse(timeout_s, MEETING_S, told)
     return met == TOGETHER, told
