@@ -1,1 +1,1 @@
-"""Crashes after they were found: what was kept, and what it means; the `triage` command."""
+"""The `triage` command, which works on the crashes that fuzzing runs have stored."""

@@ -1,4 +1,4 @@
-"""The `triage` command: what was found, kept and known of crashes."""
+"""The click group of the `triage` command."""
 
 from __future__ import annotations
 
@@ -15,4 +15,4 @@ VERBS = (
 @click.group(name="triage", cls=Verbs, package="fuzzfarm.triage.commands", verbs=VERBS)
 @click.version_option(package_name="fuzzfarm")
 def triage() -> None:
-    """Understand the crashes that runs have found, and decide what becomes of them."""
+    """Inspect, minimize, bisect, export and file the crashes that fuzzing runs have found."""

@@ -1,4 +1,4 @@
-"""Crash folders that a command could not read: each is named, and its exit code tells of them."""
+"""Reports the crash folders that a command could not read, and sets its exit code accordingly."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from fuzzfarm.triage.text import safe
 
 
 def readable(home: Home) -> list[Crash]:
-    """The crashes of a home that can be read; the others are named on stderr."""
+    """Return the readable crashes of a state directory, and report the others on stderr."""
     known, problems = divided(home)
     tell(problems)
     return known
 
 
 def divided(home: Home) -> tuple[list[Crash], list[Problem]]:
-    """The crashes of a home that can be read, and the folders that cannot."""
+    """Return the readable crashes of a state directory, and its unreadable crash folders."""
     found = list(crashes(home))
     return (
         [item for item in found if isinstance(item, Crash)],
@@ -27,12 +27,12 @@ def divided(home: Home) -> tuple[list[Crash], list[Problem]]:
 
 
 def tell(problems: list[Problem]) -> None:
-    """Name damaged folders on stderr."""
+    """Report damaged crash folders on stderr."""
     for problem in problems:
         click.echo(f"triage: {safe(str(problem))}", err=True)
         click.get_current_context().meta[__name__] = FarmError.exit_code
 
 
 def exit_code() -> int:
-    """The exit code: 2 when this command has named a damaged folder, else 0."""
+    """Return 2 if this command has reported a damaged folder, and otherwise 0."""
     return int(click.get_current_context().meta.get(__name__, 0))

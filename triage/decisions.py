@@ -1,4 +1,4 @@
-"""How persons' decisions are taken: where a crash's rulings are, and crashes under new rulings."""
+"""Reads and changes triage decisions (accept, merge, split), and applies them to stored crashes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def accepted_of(several: Iterable[Crash]) -> dict[str, Accepted]:
-    """Crash id → why it is tolerated, of those that are, as far as their targets are known here."""
+    """Return the acceptance of each accepted crash by ID.
+
+    Crashes of unknown targets are omitted.
+    """
     known = discover().found
     decided: dict[str, Rulings] = {}
     tolerated: dict[str, Accepted] = {}
@@ -35,9 +38,9 @@ def accepted_of(several: Iterable[Crash]) -> dict[str, Accepted]:
 def decide(
     home: Home, found: Found, how: Callable[[Rulings], Rulings]
 ) -> tuple[pathlib.Path, dict[str, str]]:
-    """Change the target's rulings, and give the home's crashes the ids that follow.
+    """Change the target's triage decisions with `how`, and update the IDs of its stored crashes.
 
-    Returns the file of the rulings, and the new ids of crashes that have another one now, by old.
+    Return the path of the decisions file, and a mapping from each changed ID to the new ID.
     """
     folder = rulings.place(found)
     decided = how(rulings.read(folder))
@@ -55,7 +58,10 @@ def decide(
 
 
 def without(decided: Rulings, crash: Crash, what: str) -> Rulings:
-    """The rulings without those of kind `what` on this crash; FarmError when there is none."""
+    """Return the decisions without those of kind `what` about this crash.
+
+    Raise FarmError if there is no such decision.
+    """
     names = {crash.id, *crash.aliases, rulings.whole(crash).id}
     kept = tuple(item for item in getattr(decided, what) if item.crash not in names)
     if kept == getattr(decided, what):
@@ -64,9 +70,9 @@ def without(decided: Rulings, crash: Crash, what: str) -> Rulings:
 
 
 def part(home: Home, into: Crash) -> list[str]:
-    """Tell apart again what was merged into a crash of this home; returns the ids that are back.
+    """Restore the crashes that were merged into `into`, and return their IDs.
 
-    Each has the input that it had, and its own sightings, also those since then.
+    Each gets back its old input and its own occurrences, including those seen since the merge.
     """
     kept = {name: read(_merged(home) / name) for name in (into.id, *into.aliases)}
     then = {name: crash for name, crash in kept.items() if isinstance(crash, Crash)}
@@ -85,7 +91,7 @@ def part(home: Home, into: Crash) -> list[str]:
 
 
 def _without(crash: Crash, first: Crash, others: tuple[str, ...]) -> Crash:
-    """The crash without what belongs to others; `first` is what it was before they came."""
+    """Return the crash without the data of `others`; `first` is its state before the merge."""
     marks = tuple(f"{AS}{name}" for name in others)
     runs = {run: seen for run, seen in crash.runs.items() if not run.endswith(marks)}
     example = crash.example if crash.fingerprint == first.fingerprint else first.example
@@ -104,7 +110,7 @@ def _merged(home: Home) -> pathlib.Path:
 
 
 def _remember(home: Home, *names: str) -> None:
-    """Keep crashes as they are before they become one: a person may be wrong."""
+    """Copy crash folders before they are merged, so that the merge can be undone."""
     if not all(crashes.place(home, name).exists() for name in names):
         return
     for name in names:

@@ -1,4 +1,4 @@
-"""Why two failures are or are not the same crash: part by part, and what did not count. Pure."""
+"""Compares the fingerprints of two failures part by part, and lists the ignored stack frames."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from fuzzfarm.harness.failures.origin import links, origin, resolved
 from fuzzfarm.triage.text import safe
 
 MAX_STEPS = 12
-"""Calls shown of one failure, the innermost; all are in the JSON."""
+"""The number of innermost frames that are printed for each failure. The JSON has all frames."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Side:
-    """One of the two: a failure, whose modules are the subject's, and what else is in its id."""
+    """One of the two compared failures. `own` lists the module prefixes of its subject."""
 
     name: str
     failure: Failure
@@ -30,7 +30,10 @@ class Side:
 
     @property
     def compared(self) -> dict[str, str]:
-        """What makes it the crash that it is; a file has neither target nor package."""
+        """The parts that make up the crash ID.
+
+        A failure read from a file has no target or package.
+        """
         return {
             "target": self.target,
             "package": self.package,
@@ -40,7 +43,7 @@ class Side:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Explanation:
-    """Two sides, and the names of the parts in which they differ."""
+    """Two compared failures, and the names of the parts in which they differ."""
 
     a: Side
     b: Side
@@ -48,12 +51,12 @@ class Explanation:
 
     @property
     def same(self) -> bool:
-        """Whether they are one crash."""
+        """Whether both failures are the same crash."""
         return not self.differ
 
 
 def explain(a: Side, b: Side) -> Explanation:
-    """Compare what names the two; an id that both have settles it, as a person may have merged."""
+    """Compare two failures. Equal IDs always mean the same crash, because they may be merged."""
     if a.id and a.id == b.id:
         return Explanation(a, b, ())
     mine, other = a.compared, b.compared
@@ -62,7 +65,7 @@ def explain(a: Side, b: Side) -> Explanation:
     notes = [side.failure.masking for side in (a, b)]
     if any(
         note and note.ids for note in notes
-    ):  # masking changed a part, which then proves nothing
+    ):  # masking changed a part, so comparing that part proves nothing
         lines = [exact_line(side.failure, side.own) for side in (a, b)]
         if lines[0] is not None and lines[0] == lines[1]:
             differ = tuple(part for part in differ if part in ("target", "package"))
@@ -72,7 +75,7 @@ def explain(a: Side, b: Side) -> Explanation:
 
 
 def to_json(explanation: Explanation) -> dict[str, Any]:
-    """Explanation as plain values for JSON."""
+    """Return the explanation as plain values for JSON."""
     return {
         "same": explanation.same,
         "differ": list(explanation.differ),
@@ -95,7 +98,7 @@ def _side_record(side: Side) -> dict[str, Any]:
 
 
 def lines(explanation: Explanation) -> Iterator[str]:
-    """Lines for people: the answer, the parts side by side, and of each side what did not count."""
+    """Yield the text output: the verdict, the parts side by side, and the frames of each side."""
     a, b = explanation.a, explanation.b
     if explanation.same:
         yield "the same crash" + (f": {a.id}" if a.id and a.id == b.id else "")
@@ -143,7 +146,7 @@ def _call(frame: Frame) -> dict[str, Any]:
 
 
 def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
-    """Every error of the failure, and what it has to do with the crash's name."""
+    """Yield each exception of the failure, with its role in the fingerprint."""
     failure = resolved(side.failure)
     chosen = origin(failure, Sieve(failure, side.own))
     passed = False

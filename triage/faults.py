@@ -1,7 +1,7 @@
-"""Plants a bug in a reference and measures how the checks find it: time, executions, small input.
+"""Injects a bug into a reference and measures the time, executions and input needed to find it.
 
-A fault that is not found means that a check is blind. What was found is made small, and has to pass
-once the fault is gone: else it is a bug of the reference itself.
+An injected bug that is not found shows a gap in a check. The input that finds a bug is minimized
+and must pass without the injected bug. If it does not, the reference itself has a bug.
 """
 
 from __future__ import annotations
@@ -30,22 +30,24 @@ from fuzzfarm.triage.minimize.jobs import Options as Reduction
 from fuzzfarm.triage.minimize.jobs import Result, minimize_job
 
 MINIMIZE_S = 20.0
-"""Wall seconds of one round of making the input small."""
+"""The wall-clock limit for one round of minimization, in seconds."""
 MINIMIZE_DRAWN_S = 60.0
-"""Wall seconds of a round for a test case of Hypothesis, for which hundreds of steps are tried."""
+"""The limit for one round on a Hypothesis test case, which needs hundreds of attempts."""
 ROUNDS: Final = 3
-"""Rounds at most; what is reached by then is shown."""
+"""The most rounds of minimization. The smallest input after these rounds is shown."""
 FEW_TRIES: Final = 600
-"""Executions below which a round that did not come to its end is not the last: it takes about as
-many to try other steps of a machine."""
+"""An unfinished round with fewer executions than this is followed by another round.
+
+Trying alternative steps of a state machine takes about this many executions.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Hunt:
-    """What became of one planted fault. `check` is empty when no check found it.
+    """The result of fuzzing for one injected bug. `check` is empty if no check found it.
 
-    `executions` are those of all checks until the run had stopped; `data` is the minimized input.
-    `without`: the input fails on the reference without the fault, too.
+    `executions` counts all checks until the run stopped, and `data` is the minimized input.
+    `without` is true if that input also fails without the injected bug.
     """
 
     target: str
@@ -57,36 +59,36 @@ class Hunt:
     title: str = ""
     without: bool = False
     program: tuple[str, ...] = ()
-    """Lines that tell a test case of Hypothesis: arguments, or the steps of a machine."""
+    """The lines that describe a Hypothesis test case: its arguments or state machine steps."""
 
     @property
     def found(self) -> bool:
-        """Whether a check saw the fault, and nothing but the fault."""
+        """Whether a check failed, and only because of the injected bug."""
         return bool(self.check) and not self.without
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Terms:
-    """How long each hunt may last (wall seconds), with how many workers and which seed."""
+    """The settings for fuzzing one injected bug: wall-clock seconds, workers and random seed."""
 
     seconds: float
     parallel: int
     seed: int
     executions: int | None = None
-    """Number of executions after which each check is over; None: its time ends it."""
+    """The number of executions after which each check stops; None means only the time limit."""
     minimizes: bool = True
-    """Whether the input that was found is made small."""
+    """Whether the failing input is minimized."""
 
 
 def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, terms: Terms) -> Hunt:
-    """Plant the fault, run the checks that must find it, or all, and stop at the first crash.
+    """Inject the bug and fuzz until the first crash, with the bug's listed checks or else all.
 
-    `folder` becomes the home of this hunt. FarmError when a job cannot run at all.
+    `folder` is used as the state directory. Raise FarmError if a job cannot run.
     """
     home = open_home(folder)
     checks = found.target.faults[fault].checks or ("",)
     selections = [f"{found.name}{check and f':{check}'}@+{fault}" for check in checks]
-    # With several workers on one check, chance would say who does how many of its executions.
+    # With several workers on one check, their shares of the executions would be random.
     lanes = terms.parallel if terms.executions is None else 1
     jobs, missing = make_jobs(selections, registry, home, (), lanes)
     if missing:
@@ -115,7 +117,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
 
 
 def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
-    """The example of the crash, with its input made small."""
+    """Return the crash's example with its input minimized."""
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     folders = (home.run(f"small-{number}") for number in range(ROUNDS))
     result = in_rounds(
@@ -128,13 +130,16 @@ def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -
 
 
 def in_rounds(minimize: Callable[[bytes], Result], data: bytes) -> Result | None:
-    """The last result that failed again; None: none did. Another round follows one that gained
-    nothing, as a race may not repeat at once, and one in which a slow check had few tries."""
+    """Minimize in up to `ROUNDS` rounds, and return the last reproducible result, or None.
+
+    A round is repeated if it gained nothing, because a race may not recur at once, or if a slow
+    check allowed only few executions.
+    """
     best = None
     for _ in range(ROUNDS):
         result = minimize(data)
         if result.interrupted:
-            raise KeyboardInterrupt  # it was meant for all hunts
+            raise KeyboardInterrupt  # Ctrl-C must stop the whole command
         best = result if result.reproducible else best
         if result.complete or (result.data != data and result.executions >= FEW_TRIES):
             break
@@ -145,7 +150,7 @@ def in_rounds(minimize: Callable[[bytes], Result], data: bytes) -> Result | None
 def _first_crash(
     home: Home, jobs: list[Job], selections: Sequence[str], terms: Terms
 ) -> tuple[CrashFound | None, float, int]:
-    """The first crash that failed again in a clean process, with wall seconds and executions."""
+    """Fuzz until a crash is confirmed; return it (or None), the seconds and the executions."""
     stop = Stop()
     options = Options(
         run="hunt",
@@ -172,7 +177,7 @@ def _first_crash(
 
 
 def _fails_without(home: Home, registry: Registry, selection: str, data: bytes) -> bool:
-    """Whether the input fails on the reference as it is."""
+    """Return whether the input fails on the reference without the injected bug."""
     plain = selection.partition("+")[0]
     job = replay_cases.job_of(replay_cases.Case(data, plain), registry, home)
     with replay_cases.replaying(home, job) as replays:

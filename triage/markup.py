@@ -1,7 +1,7 @@
-"""Untrusted text inside Markdown: it is shown as it is, and can do nothing.
+"""Escapes untrusted text for Markdown, so that it is displayed literally.
 
-In code nothing is a mention, a reference, a link, HTML or an image, if the text cannot end the
-code. Elsewhere each sign that could mean something is quiet.
+Inside code, nothing becomes a mention, a reference, a link, HTML or an image, provided that the
+text cannot end the code. Outside code, every special character is escaped.
 """
 
 from __future__ import annotations
@@ -13,22 +13,24 @@ from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe
 
 JOINER = "\N{WORD JOINER}"
-"""Invisible; breaks a mention or a hidden comment without changing what people read."""
+"""An invisible character that breaks up a mention or an HTML comment without changing its look."""
 COMMENT_START = re.compile(r"<!(?=--)")
 _SIGNS = frozenset("\\`*_[]|#~@!")
 
 
 def inline(text: str) -> str:
-    """One line of text that Markdown, and HTML inside it, shows as it is."""
+    """Return the text as one line in which Markdown and HTML are escaped."""
     shown = safe(mask(text)).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     quiet = "".join(f"\\{letter}" if letter in _SIGNS else letter for letter in shown)
     quiet = without_commands(quiet, "\\{:c}")
-    return quiet.replace("://", ":\\//").replace("www.", "www\\.")  # or they become links
+    return quiet.replace("://", ":\\//").replace("www.", "www\\.")  # prevents autolinks
 
 
 def code(text: str, *, cell: bool = False) -> str:
-    """One line of code, with more backticks around it than in it; `cell`: of a table, which a `|`
-    would end."""
+    """Return the text as inline code, delimited by more backticks than it contains in a row.
+
+    Set `cell` inside a table, where a `|` would end the cell.
+    """
     shown = COMMENT_START.sub(f"<!{JOINER}", safe(mask(text)))
     if cell:
         shown = shown.replace("|", "\\x7c")
@@ -38,7 +40,7 @@ def code(text: str, *, cell: bool = False) -> str:
 
 
 def fence(text: str, language: str = "text") -> str:
-    """A block of code; the fence is longer than any run of backticks in it."""
+    """Return the text as a code block whose fence is longer than any run of backticks in it."""
     text = mask(text).rstrip("\r\n")
     lines = (safe(line, keep="\t") for line in re.split(r"\r\n|\r|\n", text))
     shown = COMMENT_START.sub(f"<!{JOINER}", without_commands("\n".join(lines)))

@@ -1,4 +1,4 @@
-"""Crashes that are probably one bug: two related errors of one function. Pure."""
+"""Finds crashes that are probably one bug, because they are related errors in one function."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from fuzzfarm.harness.failures.frames import Sieve, qualified_place
 from fuzzfarm.harness.failures.origin import origin, resolved
 
 NEAR: Final = 5
-"""Lines between two statements of which one check could guard both, at most."""
+"""The maximum distance in lines between two statements that one missing check could explain."""
 _CAUSES: Final = {
     **dict.fromkeys(("IndexError", "KeyError", "StopIteration", "struct.error"), "a missing part"),
     **dict.fromkeys(("AttributeError", "TypeError"), "a value of another type"),
     **dict.fromkeys(("ValueError", "OverflowError", "ZeroDivisionError"), "a value out of range"),
 }
-"""Type of an error → what it mostly tells of."""
+"""The usual cause of each exception type."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Likeness:
-    """The reason to take `crash` for the same bug as the older `into`."""
+    """A suggestion that `crash` is the same bug as the older crash `into`, with the reason."""
 
     crash: str
     into: str
@@ -30,7 +30,7 @@ class Likeness:
 
 
 def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
-    """At most one for each crash. What a person has split is left alone."""
+    """Yield at most one merge suggestion for each crash. Crashes from `triage split` get none."""
     firsts: dict[tuple[object, ...], tuple[str, str]] = {}
     for crash in sorted(crashes, key=lambda crash: (crash.first_s, crash.id)):
         if crash.kind != "exception" or SPLIT in crash.fingerprint:

@@ -1,4 +1,4 @@
-"""Crashes as text for a terminal: one line, bytes, times; nothing in it can move the cursor."""
+"""Formats crashes, bytes and times for a terminal, with control characters escaped."""
 
 from __future__ import annotations
 
@@ -10,16 +10,20 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
 
 HEX_BYTES = 1024
-"""Bytes of an input that are shown; the file has all."""
+"""The number of input bytes that are shown."""
 
 
 def replay_command(crash: Crash, home: pathlib.Path | None) -> str:
-    """The command that shows the crash again; `home` is what `--home` was, if it was given."""
+    """Return the command that replays the crash. `home` is the value of `--home`, if given."""
     return crash.replay + home_option(home)
 
 
 def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> str:
-    """One line per crash: id, state, kind, sightings, size, last seen, title, replay command."""
+    """Return a crash's line for `triage list`.
+
+    The columns are ID, state, kind, occurrences, input size, last seen, selection, title and replay
+    command.
+    """
     state = "accepted" if accepted else crash.state
     return (
         f"{crash.id}  {state:<9}  {safe(crash.kind):<9}  {crash.count:>6}×  "
@@ -30,16 +34,16 @@ def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> 
 
 
 def moment(time_s: float) -> str:
-    """Unix seconds as UTC to the minute: `2025-01-31 12:00Z`."""
+    """Format Unix seconds as UTC to the minute, such as `2025-01-31 12:00Z`."""
     try:
         return f"{datetime.datetime.fromtimestamp(time_s, datetime.UTC):%Y-%m-%d %H:%MZ}"
-    except (ValueError, OverflowError, OSError):  # a clock may be anything
+    except (ValueError, OverflowError, OSError):  # the stored time may be out of range
         return f"at {time_s:g}"
 
 
 def safe(text: str, keep: str = "") -> str:
-    """The text with everything that is not printable escaped, but for `keep`."""
-    if text.isprintable():  # nearly all are, and this takes a hundredth of the time
+    """Return the text with all unprintable characters escaped, except those in `keep`."""
+    if text.isprintable():  # the common case, and a hundred times faster
         return text
     return "".join(
         letter
@@ -50,13 +54,13 @@ def safe(text: str, keep: str = "") -> str:
 
 
 def literal(data: bytes) -> str:
-    """The bytes as Python would write them, the first `HEX_BYTES` of them."""
+    """Return the first `HEX_BYTES` bytes as a Python literal, with a count of the rest."""
     rest = len(data) - HEX_BYTES
     return repr(data[:HEX_BYTES]) + (f" … and {rest} more bytes" if rest > 0 else "")
 
 
 def hex_dump(data: bytes) -> Iterator[str]:
-    """Lines of offset, sixteen bytes and their letters, for the first `HEX_BYTES` bytes."""
+    """Yield the lines of a hex dump of the first `HEX_BYTES` bytes."""
     for start in range(0, min(len(data), HEX_BYTES), 16):
         row = data[start : min(start + 16, HEX_BYTES)]
         letters = "".join(chr(byte) if 32 <= byte < 127 else "." for byte in row)

@@ -1,4 +1,4 @@
-"""Whether a crash still fails: replays in clean processes, on one version, and why some passed."""
+"""Replays a crash in fresh processes on one version, and guesses why some replays passed."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry
 
 PROCESSES = 3
-"""Processes that the replays of one trial are shared between."""
+"""The number of processes among which the replays of one verification are divided."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Verified:
-    """A trial of a crash on one version; `crash` is what is known after it.
+    """The result of verifying a crash on one version. `crash` is the updated crash.
 
-    `others` are crashes that the same input showed instead.
+    `others` holds the IDs of different crashes that the same input triggered instead.
     """
 
     crash: Crash
@@ -31,9 +31,9 @@ class Verified:
 
 
 def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int) -> Verified:
-    """Replay `case` of `crash` so many times, and store what came of it.
+    """Replay `case` of `crash` `times` times, and store the result.
 
-    FarmError or MissingError when it cannot be run at all.
+    Raise FarmError or MissingError if it cannot be run.
     """
     job = replay_cases.job_of(case, registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
@@ -62,10 +62,10 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
 
 
 def suspected(kind: str, by_process: Sequence[Sequence[bool]]) -> str:
-    """Why some replays passed, as far as it shows; empty when all failed.
+    """Return the likely reason why some replays passed, or an empty string if all failed.
 
-    Replays of one process share what was drawn when it started (addresses) and differ in
-    what is drawn later (time, threads, random numbers).
+    Replays in one process share the state that is chosen at start-up, such as addresses. They
+    differ in what is chosen later: time, thread scheduling and random numbers.
     """
     flat = [same for process in by_process for same in process]
     if all(flat):

@@ -1,1 +1,1 @@
-"""Between which versions a bug came and went: searched with few tries, over releases or commits."""
+"""Finds the releases or commits that introduced and fixed a bug, trying few versions."""

@@ -1,4 +1,4 @@
-"""Whether a crash is there in one environment: its input run again, in clean processes."""
+"""Replays a crash's input in the environment of one version and gives that version a verdict."""
 
 from __future__ import annotations
 
@@ -21,37 +21,39 @@ from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.bisect.search import Verdict
 
 CONTROLS = 3
-"""Seeds that tell a version with another bug from one that the target does not fit."""
+"""The number of seeds that are run to distinguish a version with another bug from a version that is
+incompatible with the target.
+"""
 MAX_TRIES = 10
 MISSED = 0.01
-"""Chance that a flaky crash may have of being missed in a version that has it."""
+"""The acceptable probability of missing a flaky crash in a version that has it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Attempt:
-    """What one version showed; `note` says why it was skipped, or what else is to be known."""
+    """The verdict on one version; `note` holds the reason for a skip, or another remark."""
 
     verdict: Verdict
     note: str = ""
 
 
 def attempt(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Attempt:
-    """Run the crash's input in `environment`.
+    """Run the crash's input in `environment` and return the verdict.
 
-    Bad: it fails with the same fingerprint, or with the same error at another place. Another
-    failure is another crash, unless seeds fail with it as well: then the version is skipped,
-    because the target does not fit it.
+    A version is bad if it fails with the same fingerprint, or with the same error at another source
+    location. Any other failure is a different crash, unless seeds fail in that way too. In that
+    case the version is incompatible with the target and is skipped.
     """
     job = Job(selected, environment, crash.example.requirements, home=home.root)
     try:
         with replaying(home, job) as replays:
             return _judged(crash, job, replays)
-    except FarmError as error:  # e.g. the adapter of today finds no such module in this version
+    except FarmError as error:  # for example, the adapter imports a module that this version lacks
         return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
 
 
 def tries_of(failed: int, tries: int) -> int:
-    """How often to run an input that failed `failed` of `tries` times, until it fails once."""
+    """Return how many replays are needed to see a crash that failed in `failed` of `tries`."""
     if tries == 0 or failed >= tries:
         return 1
     if failed == 0:
@@ -87,7 +89,10 @@ def _is_known(crash: Crash, outcome: Outcome) -> bool:
 
 
 def _is_alike(one: Failure, other: Failure) -> bool:
-    """Whether functions may just have been renamed: the same kind, error and promise."""
+    """Return whether two failures have the same kind, exception type and violation key.
+
+    Such failures may differ only because a function was renamed.
+    """
 
     def root(failure: Failure) -> tuple[str, str]:
         last = failure.chain[-1] if failure.chain else failure
@@ -97,7 +102,7 @@ def _is_alike(one: Failure, other: Failure) -> bool:
 
 
 def _seeds(job: Job) -> list[bytes]:
-    """The target's smallest seeds, and nothing at all when there are none."""
+    """Return the target's smallest seeds, or one empty input if it has no seeds."""
     try:
         paths = [path for path in pathlib.Path(job.seeds).iterdir() if path.is_file()]
     except OSError:

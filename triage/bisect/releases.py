@@ -1,4 +1,4 @@
-"""The released versions of a package, from wherever uv would install it."""
+"""Lists the released versions of a package on the package indexes that uv would install from."""
 
 from __future__ import annotations
 
@@ -23,8 +23,10 @@ ASK_TIMEOUT_S = 60.0
 
 
 def released(package: str) -> tuple[Version, ...]:
-    """Versions that have a file for this Python and were not yanked, oldest first, pre-releases
-    included. MissingError when the index cannot be read or knows none."""
+    """Return the versions that have a file for this Python and were not yanked, oldest first.
+
+    Pre-releases are included. Raise MissingError if the index cannot be read or lists no version.
+    """
     return tuple(sorted({Version(text) for text in _listed(package)}))
 
 
@@ -71,9 +73,9 @@ def _listed(package: str) -> set[str]:
 
 
 def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
-    """Versions on the first index that has the package, as uv chooses, and behind the links.
+    """Return the versions on the first index that has the package, and those at the find-links.
 
-    MissingError when an index before that one refuses: uv would not go past it either.
+    Raise MissingError if an earlier index rejects the login, because uv would stop there too.
     """
     from unearth import PackageFinder
     from unearth.auth import MultiDomainBasicAuth
@@ -87,7 +89,7 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
         def note(response: httpx2.Response, refused: list[int] = refused) -> None:
             refused += [response.status_code] if response.status_code in (401, 403) else []
 
-        # Nobody may sit at the terminal, if there is one: what is not configured is an error.
+        # Never prompt for a login: the command may run unattended.
         login = MultiDomainBasicAuth(prompting=False, index_urls=[address] if address else [])
         with PyPIClient(auth=login, event_hooks={"response": [note]}) as client:
             finder = PackageFinder(
@@ -105,7 +107,7 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
 
 
 def _closed(address: str, status: int) -> str:
-    """What to do about an index that wants another login, or any."""
+    """Return the error message for an index that rejects the login or requires one."""
     return (
         f"the package index {_redacted(address)} refuses the login of uv's settings, or has none "
         f"there ({status}): set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD for the index "
@@ -114,7 +116,7 @@ def _closed(address: str, status: int) -> str:
 
 
 class _Said(logging.Handler):
-    """Keeps the last warning instead of printing it: it explains why nothing was found."""
+    """A log handler that keeps the last warning, which explains why no version was found."""
 
     last = ""
 
@@ -124,13 +126,13 @@ class _Said(logging.Handler):
 
 
 def _configured(environ: dict[str, str]) -> str:
-    """What uv says of its own settings, as lines of a requirements file."""
+    """Return uv's index settings, as the lines of a requirements file."""
     command = [find_uv(), "pip", "compile", "--quiet", "--no-header", "--no-deps"]
     done = subprocess.run(
         [*command, "--emit-index-url", "--emit-find-links", "-"],
         input="",
         env=environ,
-        cwd="/",  # what the project says is in the variables
+        cwd="/",  # the project's settings are already in the environment variables
         capture_output=True,
         text=True,
         timeout=ASK_TIMEOUT_S,
@@ -143,10 +145,9 @@ def _configured(environ: dict[str, str]) -> str:
 
 
 def sources(lines: str) -> tuple[list[str], list[str]]:
-    """Addresses of indexes, the default one first, and of folders or pages with files, from uv's
-    lines of settings.
+    """Parse uv's index settings into index URLs (the default first) and find-links URLs.
 
-    What the environment switches off (`UV_NO_INDEX`) uv does not say: it is left out here.
+    uv's output does not reflect `UV_NO_INDEX`, so this function applies that variable itself.
     """
     found: list[str] = []
     links: list[str] = []
@@ -166,7 +167,7 @@ def _place(text: str) -> str:
 
 
 def _redacted(text: str) -> str:
-    """Without what an address may carry before its `@`."""
+    """Return the text with the login removed from every URL in it."""
     words = (
         f"{word[: word.index('://') + 3]}…{word[word.rindex('@') :]}"
         if "://" in word and "@" in word

@@ -1,6 +1,6 @@
-"""The revisions of a git checkout, read from a clone: the user's own folder is never touched.
+"""Reads the revisions of a git checkout from a clone, so that the user's folder is not changed.
 
-Nothing of the repository runs here: hooks, filters and submodules stay out.
+No code of the repository runs here: hooks, filters and submodules are left out.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ _OUTSIDE = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"
 
 
 class Revisions:
-    """A checkout's history along first parents, up to a revision.
+    """The first-parent history of a checkout, up to a given revision.
 
-    `commits` are full hashes, oldest first.
+    `commits` holds the full hashes, oldest first.
     """
 
     def __init__(self, path: pathlib.Path, last: str = "HEAD") -> None:
@@ -48,11 +48,11 @@ class Revisions:
 
     @property
     def name(self) -> str:
-        """The checkout's folder, e.g. `sqlparse`."""
+        """The name of the checkout's folder, such as `sqlparse`."""
         return self._top.name
 
     def commit(self, revision: str) -> str:
-        """The full hash that `revision` means; FarmError when it means none."""
+        """Return the full hash of `revision`; raise FarmError if there is no such revision."""
         found = self.find(revision)
         if found is None:
             raise FarmError(
@@ -61,14 +61,15 @@ class Revisions:
         return found
 
     def find(self, revision: str) -> str | None:
-        """Commit that the revision names; None: it names none."""
+        """Return the full hash of `revision`, or None if there is no such revision."""
         if revision.startswith("-"):
             return None
         arguments = ("rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
         return _git(self._top, *arguments, fails=True) or None
 
     def tagged(self, version: str, package: str) -> str | None:
-        """The commit on the line that a release was made from, by its tag; None: not found."""
+        """Return the first-parent commit that a release was made from, or None if no tag shows
+        it."""
         for tag in (version, f"v{version}", f"{package}-{version}", f"release-{version}"):
             commit = self.find(f"refs/tags/{tag}")
             if commit is not None:
@@ -77,12 +78,12 @@ class Revisions:
         return None
 
     def subject(self, commit: str) -> str:
-        """The first line of a commit's message, unsafe to print as it is."""
+        """Return the first line of a commit's message. It must be escaped before it is printed."""
         return _git(self._top, "log", "-1", "--format=%s", commit, fails=True)
 
     @contextlib.contextmanager
     def exported(self) -> Iterator[Export]:
-        """A clone in a temporary folder, which goes away again."""
+        """Clone the checkout into a temporary folder, which is removed afterwards."""
         with temporary_folder("fuzzfarm-bisect-") as folder:
             clone = folder / "clone"
             arguments = ("clone", "--quiet", "--no-checkout", "--shared", "--template=")
@@ -91,7 +92,7 @@ class Revisions:
 
 
 class Export:
-    """Puts one revision after the other into a folder of its own."""
+    """A temporary clone that checks out each revision into a separate folder."""
 
     def __init__(self, clone: pathlib.Path, folder: pathlib.Path, below: pathlib.Path) -> None:
         self._clone = clone
@@ -100,7 +101,10 @@ class Export:
 
     @contextlib.contextmanager
     def revision(self, commit: str) -> Iterator[pathlib.Path]:
-        """The files of `commit` (with git's own beside them: some builds ask for the version)."""
+        """Check out `commit` and yield its folder.
+
+        The folder is a git worktree, because some builds ask git for the version.
+        """
         place = self._folder / commit
         try:
             _git(self._clone, "worktree", "add", "--quiet", "--detach", str(place), commit)
@@ -114,7 +118,10 @@ class Export:
 
 
 def _git(folder: pathlib.Path, *arguments: str, fails: bool = False, what: str = "git") -> str:
-    """What git prints; `fails`: an empty text when it fails, else that is a FarmError."""
+    """Run git and return its output.
+
+    If git fails, raise FarmError, or return an empty string if `fails` is set.
+    """
     environ = {name: value for name, value in os.environ.items() if name not in _OUTSIDE}
     environ |= {"GIT_TERMINAL_PROMPT": "0", "GIT_LFS_SKIP_SMUDGE": "1", "LC_ALL": "C"}
     try:

@@ -1,8 +1,8 @@
-"""Which version to try next, and what the tries so far prove: pure, whatever a version is.
+"""The bisection algorithm: chooses the next version to try and derives the result. It does no I/O.
 
-Versions are positions in an order, oldest first. From one that is bad the search goes to the
-nearest good one on each side, in steps that double, and halves what lies between. A version that
-cannot be tried is skipped, as `git bisect skip` does: its neighbours are tried instead.
+Versions are list positions, oldest first. From a bad version, the search moves outwards in doubling
+steps until it finds a good version on each side, and then bisects the range between them. A version
+that cannot be tested is skipped, as with `git bisect skip`, and its neighbours are tried instead.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from collections.abc import Sequence
 from typing import Literal
 
 PATIENCE = 8
-"""Versions that cannot be tried, beyond a bad one, before the search goes no further that way."""
+"""The number of skipped versions beyond a bad one after which the search gives up on that side."""
 Side = Literal[-1, 1]
 OLDER: Side = -1
 NEWER: Side = 1
 
 
 class Verdict(enum.StrEnum):
-    """What one try says: the bug is not there, it is, or it cannot be told."""
+    """The result of trying a version: the bug is absent, present, or the version is untestable."""
 
     GOOD = "good"
     BAD = "bad"
@@ -29,15 +29,15 @@ class Verdict(enum.StrEnum):
 
 
 Try = tuple[int, Verdict]
-"""A version's position, and what was seen there."""
+"""A version's position and its verdict."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Edge:
-    """What is known on one side of a bad version, as positions.
+    """The result of the search on one side of a bad version, as positions.
 
-    `bad` is the outermost one known to be bad before the nearest `good` one (None: none is known).
-    `between` lie beyond `bad` and, if there is one, before `good`: skipped, or not tried.
+    `good` is the nearest good version, or None if none is known. `bad` is the outermost bad version
+    before it. `between` holds the skipped or untried versions beyond `bad` and before `good`.
     """
 
     bad: int
@@ -47,16 +47,16 @@ class Edge:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Search:
-    """`count` versions, of which the one at `start` is bad."""
+    """A search over `count` versions, of which the one at position `start` is bad."""
 
     count: int
     start: int
     patience: int = PATIENCE
 
     def following(self, tries: Sequence[Try]) -> int | None:
-        """The position to try next after `tries` (in that order); None: nothing more to learn.
+        """Return the position to try after `tries`, or None if the search is complete.
 
-        First whether the newest version is good, then the newer side, then the older one.
+        The newest version is tried first, then the rest of the newer side, then the older side.
         """
         sides: tuple[Side, Side] = (NEWER, OLDER)
         for side in sides:
@@ -67,7 +67,7 @@ class Search:
         return None
 
     def edge(self, tries: Sequence[Try], side: Side) -> Edge:
-        """What `tries` prove on one side, `OLDER` or `NEWER`."""
+        """Return what `tries` prove about one side, `OLDER` or `NEWER`."""
         lane = self._lane(tries, side)
         end = lane.length + 1 if lane.good is None else lane.good
         between = (self.start + side * distance for distance in range(lane.bad + 1, end))
@@ -90,9 +90,9 @@ class Search:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Lane:
-    """One side, in distances from the start, which is 0 and bad.
+    """One side of the search. Versions are given as distances from the bad start, which is 0.
 
-    `ends_first`: the far end is where the bug may be gone, so it is looked at before the rest.
+    With `ends_first`, the far end is tried before the rest, to see whether the bug is fixed at all.
     """
 
     length: int
@@ -117,7 +117,7 @@ class _Lane:
         return _spread([at for at in rest if at <= reach << skips] or rest, skips)
 
     def _outwards(self, rest: list[int]) -> int | None:
-        """No good one is known on this side yet."""
+        """Return the next distance to try while no good version is known on this side."""
         beyond = [at for at, verdict in self.seen.items() if verdict is Verdict.SKIP]
         beyond = [at for at in beyond if at > self.bad]
         if self.ends_first:
@@ -129,7 +129,7 @@ class _Lane:
             if len(beyond) < self.patience:
                 return last
         reach = max(1, 2 * self.bad)
-        # Versions that cannot be tried are mostly all those before some version: look for it.
+        # Usually all versions before a certain one are untestable, so look for that boundary.
         wall = min(beyond, default=None)
         if wall is None:
             return max((at for at in rest if at <= reach), default=rest[0])
@@ -142,7 +142,7 @@ class _Lane:
         return next((at for at in rest if at >= self.bad + (1 << skips)), _spread(rest, skips))
 
     def _skips_in_a_row(self) -> int:
-        """How many of the last tries on this side, between bad and good, were skipped."""
+        """Return how many of the latest tries between the bad and the good version were skips."""
         count = 0
         for at, verdict in reversed(self.seen.items()):
             if verdict is not Verdict.SKIP:
@@ -152,7 +152,10 @@ class _Lane:
 
 
 def _spread(places: list[int], number: int) -> int:
-    """The `number`-th of tries spread evenly (1/2, 1/4, 3/4, 1/8 …): skips come in clusters."""
+    """Return the element at the `number`-th fraction of 1/2, 1/4, 3/4, 1/8 and so on.
+
+    Tries are spread like this because untestable versions come in clusters.
+    """
     fraction, weight = 0.0, 0.5
     while number:
         fraction += weight * (number & 1)
@@ -162,8 +165,11 @@ def _spread(places: list[int], number: int) -> int:
 
 
 def hunt(count: int, start: int, tries: Sequence[Try]) -> int | None:
-    """The position to try next while none is known to be bad: ever further back from `start`,
-    then in the middle of the widest gaps, O(log count) times in all; None: given up."""
+    """Return the next position to try while no version is known to be bad, or None to give up.
+
+    The search goes back from `start` in doubling steps and then tries the middle of the widest
+    gaps. It makes O(log count) tries in total.
+    """
     tried = {at for at, _ in tries}
     step = 1
     while start - step > 0:

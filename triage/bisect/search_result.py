@@ -1,4 +1,4 @@
-"""What a search has found, in words, as a record, and as the fact that the crash keeps."""
+"""Formats the result of a bisection as text, as JSON, and as the record stored with the crash."""
 
 from __future__ import annotations
 
@@ -11,28 +11,28 @@ from fuzzfarm.triage.bisect.search import Edge, Verdict
 from fuzzfarm.triage.bisect.search_steps import Course
 
 LISTED = 6
-"""Versions that a range is written out with; a longer one is told by its ends."""
+"""The most versions that are listed one by one; a longer range is shown by its first and last."""
 REASONS = 5
-"""Different notes on versions that are told."""
+"""The most distinct notes about versions that are printed."""
 MAX_NOTE = 240
-"""Characters of a note."""
+"""The maximum length of a note, in characters."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """A course in which some version was bad, and how to write a version's name."""
+    """The result of a search that found a bad version. `written` formats a version's name."""
 
     course: Course
     noun: str
-    """What was searched: `versions of hiredis`."""
+    """A description of the searched versions, such as `versions of hiredis`."""
     written: Callable[[str], str] = str
 
     def line(self) -> str:
-        """`first bad 3.0.0 (last good 2.4.0); fixed in 3.2.0 (last bad 3.1.1)`."""
+        """Return the summary, such as `first bad 3.0.0 (last good 2.4.0); not fixed in 3.2.0`."""
         return f"{self._came()}; {self._went()}"
 
     def lines(self) -> Iterator[str]:
-        """What was really tried, and what else is to be known of it."""
+        """Yield lines that list the tried versions and the notes about them."""
         seen = self.course.seen
         skipped = self.course.named(Verdict.SKIP)
         yield (
@@ -54,8 +54,10 @@ class Answer:
             yield f"{skip}{self._range(places)}: {shortened(last.note)}"
 
     def fact(self, time_s: float) -> Bisection:
-        """What the crash keeps. Without an older good version the oldest bad one is only the first
-        if there is none before it."""
+        """Return the record that is stored with the crash.
+
+        If no older good version was found, the first bad version is known only if it is the oldest.
+        """
         older, newer = self.course.older, self.course.newer
         name = self.course.names
         first_known = older.good is not None or older.bad == 0
@@ -69,10 +71,10 @@ class Answer:
         )
 
     def record(self, time_s: float) -> dict[str, Any]:
-        """The fact and the course as plain values for JSON.
+        """Return the result and all tried versions as plain values for JSON.
 
-        `first_bad_one_of` and `first_fixed_one_of` are what it could be when versions between
-        cannot be tried.
+        `first_bad_one_of` and `first_fixed_one_of` list the candidates, of which there are several
+        if versions in between are untestable.
         """
         names, older, newer = self.course.names, self.course.older, self.course.newer
         return {
@@ -116,7 +118,7 @@ class Answer:
         return f"fixed in one of {self._range([*edge.between, edge.good])} (last bad {bad})"
 
     def _open(self, edge: Edge) -> bool:
-        """Whether something between was not even tried."""
+        """Return whether a version between the bad and the good one was never tried."""
         return any(at not in self.course.seen for at in edge.between)
 
     def _rest(self, edge: Edge, which: str) -> str:
@@ -135,7 +137,7 @@ class Answer:
 
 
 def shortened(note: str) -> str:
-    """The note, or its beginning when it is long."""
+    """Return the note, cut to `MAX_NOTE` characters."""
     return note if len(note) <= MAX_NOTE else f"{note[: MAX_NOTE - 1]}…"
 
 

@@ -1,4 +1,4 @@
-"""What is searched: the released versions of a crash's package, or the revisions of a checkout."""
+"""The versions to bisect: the releases of a crash's package, or the revisions of a checkout."""
 
 from __future__ import annotations
 
@@ -30,16 +30,20 @@ from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
 from fuzzfarm.triage.bisect.version_cache import Ledger, open_ledger
 
 SHORT = 12
-"""Digits of a commit that are shown and kept."""
+"""The number of hex digits of a commit hash that are shown."""
 Given = tuple[str | None, str | None, bool]
-"""`--good`, `--bad`, `--pre`."""
+"""The values of `--good`, `--bad` and `--pre`."""
 Make = Callable[[str, float], Environment]
-"""The environment of a version, made within so many seconds; MissingError when it cannot be."""
+"""A function that builds a version's environment within a limit in seconds, or raises
+MissingError."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ground:
-    """Names of versions, oldest first; `bad` is where the search begins (None: find one)."""
+    """The versions to bisect, oldest first, and the means to test them.
+
+    The search starts at `bad`. If `bad` is None, the search first looks for a bad version.
+    """
 
     over: str
     noun: str
@@ -47,13 +51,13 @@ class Ground:
     good: str | None
     bad: str | None
     look: Callable[[str, float], Attempt]
-    """What a version shows, at most until a moment of the monotonic clock; else `OutOfTime`."""
+    """A function that tests a version. It raises `OutOfTime` at the given monotonic deadline."""
     ledger: Ledger
     written: Callable[[str], str] = str
     opened: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
 
     def search(self, deadline_s: float, say: Callable[[str], None]) -> Course:
-        """Search until `deadline_s` (monotonic); says what each version shows."""
+        """Search until the monotonic time `deadline_s`, and report each version's verdict."""
         known = self.ledger.read()
 
         def look(name: str) -> Attempt:
@@ -77,8 +81,10 @@ def _say(say: Callable[[str], None], name: str, seen: Attempt, how: str) -> None
 
 
 def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Ground:
-    """The released versions of the crash's package. FarmError when it has none, or `--good` or
-    `--bad` is none of them."""
+    """Return the released versions of the crash's package.
+
+    Raise FarmError if the subject has no package, or if `--good` or `--bad` is not a release of it.
+    """
     selected, found = _selected(crash, registry)
     package = selected.subject.package
     if package is None:
@@ -102,7 +108,8 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
         except MissingError:
             if with_ or requirements.installed(package) != name:
                 raise
-            return Environment(pathlib.Path(sys.executable), name)  # the farm has it beside it
+            # This version is installed with fuzzfarm.
+            return Environment(pathlib.Path(sys.executable), name)
 
     over = f"package {package}"
     return Ground(
@@ -133,8 +140,11 @@ def _released(text: str | None, package: str, known: tuple[Version, ...]) -> Ver
 def of_checkout(
     home: Home, crash: Crash, registry: Registry, git: pathlib.Path, given: Given
 ) -> Ground:
-    """The revisions of the checkout `git`. FarmError when it is none, or `--good` or `--bad` is no
-    revision of its line."""
+    """Return the revisions of the checkout at `git`.
+
+    Raise FarmError if the path is not a checkout, or if `--good` or `--bad` is not a usable
+    revision.
+    """
     selected, found = _selected(crash, registry)
     good, bad, pre = given
     if pre:
@@ -142,7 +152,7 @@ def of_checkout(
     checkout = Revisions(git)
     start = None if bad is None else checkout.commit(bad)
     if start is not None and start not in checkout.commits:
-        checkout = Revisions(git, start)  # a line of its own, e.g. another branch
+        checkout = Revisions(git, start)  # for example, on another branch
     before = None if good is None else checkout.commit(good)
     if before is not None and before not in checkout.commits:
         raise FarmError(
@@ -187,7 +197,7 @@ def of_checkout(
 
 
 def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
-    """What the crash failed on, without its version, and that version."""
+    """Return the selection that the crash failed on, and separately its pinned version."""
     text, _, version = crash.example.selection.partition("==")
     items = select([text], registry)
     if len(items) != 1:
@@ -207,7 +217,7 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
 def _looking(
     home: Home, crash: Crash, selected: Selected, make: Make
 ) -> Callable[[str, float], Attempt]:
-    """Make the environment of a version and run the crash's input there."""
+    """Return a function that builds a version's environment and runs the crash's input in it."""
 
     def look(name: str, deadline_s: float) -> Attempt:
         left_s = max(1.0, deadline_s - time.monotonic())

@@ -1,4 +1,4 @@
-"""The course of one search: what is tried in which order, until it is answered or time is up."""
+"""Runs one bisection: tries versions until the search is complete or the time is up."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Try, Verdi
 
 
 class OutOfTime(Exception):
-    """Raised by a look at a version that did not come to its end in time."""
+    """The time limit expired before a version could be tested."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Course:
-    """The versions by name, oldest first, and what each that was tried showed.
+    """The state of one bisection: all version names, oldest first, and the verdicts so far.
 
-    `start` is the bad one that the search went out from; None: none was found to be bad.
+    `start` is the position of the bad version where the search began, or None if none was found.
     """
 
     names: tuple[str, ...]
@@ -27,17 +27,17 @@ class Course:
 
     @property
     def tries(self) -> list[Try]:
-        """Position and verdict, in the order in which they were tried."""
+        """The position and verdict of each tried version, in the order of trying."""
         return [(at, attempt.verdict) for at, attempt in self.seen.items()]
 
     @property
     def older(self) -> Edge:
-        """Where the bug came from; ValueError when none is bad."""
+        """The boundary at which the bug appeared. Raises ValueError if no version is bad."""
         return self._search().edge(self.tries, OLDER)
 
     @property
     def newer(self) -> Edge:
-        """Where it went; ValueError when none is bad."""
+        """The boundary at which the bug was fixed. Raises ValueError if no version is bad."""
         return self._search().edge(self.tries, NEWER)
 
     def _search(self) -> Search:
@@ -46,7 +46,7 @@ class Course:
         return Search(len(self.names), self.start)
 
     def named(self, verdict: Verdict) -> list[str]:
-        """Versions with this verdict, oldest first."""
+        """Return the versions with this verdict, oldest first."""
         return [self.names[at] for at in sorted(self.seen) if self.seen[at].verdict is verdict]
 
 
@@ -56,8 +56,11 @@ def follow(
     good: str | None,
     look: Callable[[str], Attempt],
 ) -> Course:
-    """Search `names` from the version `bad` (None: from the newest back until one is), with `good`
-    tried early, until nothing is left to learn or `look` raises `OutOfTime`."""
+    """Bisect `names` until the search is complete or `look` raises `OutOfTime`.
+
+    The search starts at the version `bad`. If `bad` is None, it goes back from the newest version
+    until one is bad. The version `good`, if given, is tried next.
+    """
     seen: dict[int, Attempt] = {}
 
     def verdict(at: int) -> Verdict:

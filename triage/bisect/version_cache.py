@@ -1,4 +1,4 @@
-"""What single versions showed, kept beside the crash: a search that ran out of time goes on."""
+"""Caches the verdict on each version in the crash's folder, so that a bisection can be resumed."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from fuzzfarm.triage.bisect.search import Verdict
 
 FORMAT = 1
 SKIP_HOLDS_S = 3600.0
-"""After so long a version that could not be tried is tried again: the index may have been away."""
+"""Seconds after which a skipped version is tried again, because the index may have been down."""
 
 
 @dataclasses.dataclass(slots=True)
 class Ledger:
-    """Verdicts by what was searched and version, for one input, selection and Python."""
+    """The cached verdicts for one input, selection and Python, by search space and version."""
 
     path: pathlib.Path
     key: dict[str, Any]
     over: str
-    """`package NAME` or `git NAME`."""
+    """The search space: `package NAME` or `git NAME`."""
 
     def read(self) -> dict[str, Attempt]:
-        """Version → what it showed; a file that is damaged or of another input counts as none."""
+        """Return the verdicts by version. A damaged file, or one for another input, is ignored."""
         now_s = time.time()
         known = {}
         for version, record in self._records().get(self.over, {}).items():
@@ -44,7 +44,7 @@ class Ledger:
         return known
 
     def write(self, version: str, seen: Attempt) -> None:
-        """Add what one version showed."""
+        """Store the verdict on one version."""
         records = self._records()
         record = {"verdict": seen.verdict.value, "note": seen.note, "time_s": time.time()}
         records.setdefault(self.over, {})[version] = record
@@ -65,7 +65,7 @@ class Ledger:
 
 
 def open_ledger(home: Home, crash: Crash, over: str) -> Ledger:
-    """The ledger of the crash's input as it is now."""
+    """Return the verdict cache for the crash's current input."""
     key = {
         "sha256": crash.example.sha256,
         "selection": crash.example.selection.partition("==")[0],

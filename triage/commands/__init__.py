@@ -1,1 +1,1 @@
-"""One file per verb of `triage`, each with its `command`."""
+"""The subcommands of `triage`. Each module defines one click `command`."""

@@ -1,4 +1,4 @@
-"""`triage accept`: a crash that is known and tolerated."""
+"""`triage accept`: marks a crash as known and tolerated."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ from fuzzfarm.triage.text import safe
 def command(
     crash_id: str, reason: str | None, upstream: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Note in the repository that a crash is known and tolerated, and keep its input.
+    """Record in the repository that a crash is known and tolerated, and keep its input.
 
-    It is still counted, ends no run with 1 and is not filed. Runs replay its input first, and say
-    so when it stops happening.
+    An accepted crash is still counted, but it does not make a run exit with code 1 and is not
+    filed. Runs replay its input first, and report when it stops failing.
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)

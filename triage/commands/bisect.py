@@ -1,4 +1,4 @@
-"""`triage bisect`: which version a crash came with, and which one fixed it."""
+"""`triage bisect`: finds the versions that introduced and fixed a crash."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from fuzzfarm.triage.text import safe
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Asked:
-    """The options as given."""
+    """The options of the command."""
 
     git: pathlib.Path | None
     good: str | None
@@ -49,11 +49,13 @@ class _Asked:
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
-    """Find the first bad version of the subject's package, and the one that fixed the crash.
+    """Find the versions of the subject's package that introduced and fixed a crash.
 
-    Searches all released versions, each in an environment of its own; with --git the revisions of
-    a checkout along first parents, up to --bad or HEAD. What cannot be installed is skipped. Run
-    it again to go on after the time limit. Exit 1 when time was too short, else 0.
+    The search covers all released versions and installs each tried version in its own environment.
+    With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that
+    cannot be installed are skipped.
+
+    Exits with code 1 if the time limit stops the search. Run the command again to continue it.
     """
     asked = _Asked(**options)
     if not asked.seconds > 0:
@@ -83,7 +85,7 @@ def command(crash_id: str, **options: Any) -> int:
 
 
 def _answer(crash: Crash, ground: Ground, course: Course, asked: _Asked) -> Answer:
-    """FarmError when what was given, or what is stored, does not hold."""
+    """Return the result; raise FarmError if no version is bad, or if `--good` is bad."""
     if course.start is None:
         raise FarmError(_not_bad(crash, ground, course))
     good = ground.good

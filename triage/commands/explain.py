@@ -1,4 +1,4 @@
-"""`triage explain`: why two crashes, or two failures in files, are or are not the same."""
+"""`triage explain`: shows why two failures do or do not count as the same crash."""
 
 from __future__ import annotations
 
@@ -23,10 +23,12 @@ from fuzzfarm.triage.tracebacks.files import failure_in
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
-    """Say why A and B are or are not the same; each is a crash id or a FILE with a traceback.
+    """Explain why A and B do or do not count as the same crash.
 
-    Which parts of their fingerprints are equal, and of each which calls did not count and why.
-    Exits with 0 if they are the same crash, with 1 if not.
+    A and B are each a crash ID or a file that contains a traceback. The output compares the parts
+    of their fingerprints, and lists the stack frames that were ignored, with the reason.
+
+    Exits with code 0 if they are the same crash, and with code 1 if they are not.
     """
     explanation = explain(_side(a, home), _side(b, home))
     if as_json:

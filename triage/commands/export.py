@@ -1,4 +1,4 @@
-"""`triage export`: crashes for other programs, and as tests that stand alone."""
+"""`triage export`: writes crashes as stand-alone tests, or in formats for other programs."""
 
 from __future__ import annotations
 
@@ -44,13 +44,15 @@ def command(
     states: tuple[str, ...],
     home: pathlib.Path | None,
 ) -> int:
-    """Write crashes, or all of the home, as FORMAT.
+    """Export the named crashes, or all stored crashes, as tests or as a report.
 
-    pytest: a test that fails until the bug is fixed and needs only the subject and pytest.
-    json: all facts; `triage import` reads them. sarif: SARIF 2.1.0, for code scanning, without
-    fixed and accepted crashes unless they are named or chosen by --state: GitHub would show them as
-    open alerts. junit: XML, for CI. markdown: a page for people. What cannot be read is named on
-    stderr.
+    The pytest format is a test that fails until the bug is fixed and needs only the subject and
+    pytest. The json format holds all data, and `triage import` reads it. The sarif format is SARIF
+    2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
+
+    SARIF omits fixed and accepted crashes, because GitHub would show them as open alerts. To
+    include them, give their IDs, or --state fixed for the fixed ones. Damaged crash folders are
+    reported on stderr.
     """
     store = find_home(home or default_root())
     chosen = _chosen(store, crash_ids, states)
@@ -77,7 +79,7 @@ def command(
 
 
 def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> list[Crash]:
-    """The crashes that were named, else all; each once, by id."""
+    """Return the named crashes, or all if none is named, filtered by state and sorted by ID."""
     found: dict[str, Crash] = {}
     if names:
         loaded = [load(store, name) for name in names]
@@ -100,8 +102,10 @@ def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
 
 
 def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) -> int:
-    """Write a file for each crash. One that cannot become a test does not stop the others: exit
-    2."""
+    """Write a test file for each crash and return the exit code.
+
+    A crash that cannot be exported makes the exit code 2, but does not stop the others.
+    """
     if not chosen:
         raise FarmError("there is no crash to make a test of: `triage list` shows what there is")
     into_folder = output != STDOUT and (len(chosen) > 1 or output.is_dir())
@@ -133,7 +137,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
 
 
 def _write(output: pathlib.Path, text: str) -> None:
-    """Write all of it or nothing; a device or a pipe is only written to."""
+    """Write the text to stdout, a device or a pipe, or replace a regular file atomically."""
     data = text.encode("utf-8")
     if output == STDOUT:
         click.echo(data, nl=False)
@@ -152,6 +156,6 @@ def _write(output: pathlib.Path, text: str) -> None:
 
 
 def _repository() -> pathlib.Path:
-    """What paths are relative to: the checkout around the working directory, else that."""
+    """Return the root of the enclosing git checkout, or else the working directory."""
     here = pathlib.Path.cwd()
     return next((folder for folder in (here, *here.parents) if (folder / ".git").exists()), here)

@@ -1,4 +1,4 @@
-"""`fuzz faults`: every planted bug of the references, and how it was found."""
+"""`fuzz faults`: injects each known bug into a target's reference and reports how it was found."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from fuzzfarm.triage.text import safe
 
 DEFAULT_S = 60.0
 LONGEST_S = 86400.0
-"""Seconds for each fault where a number of executions says when it ends."""
+"""The time limit for each injected bug, in seconds, if only `--executions` is given."""
 EXECUTIONS = "Each check ends after so many; without --seconds beside it, only then."
 SHOWN_BYTES = 40
-"""Bytes of an input that the table shows."""
+"""The number of input bytes that the table shows."""
 
 
 @click.command("faults")
@@ -42,10 +42,12 @@ SHOWN_BYTES = 40
 @click.option("--json", "as_json", is_flag=True, help="One JSON object a line, for programs.")
 @no_sandbox
 def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) -> int:
-    """Plant each fault of TARGETs in the reference, and hunt it with the checks that must find it.
+    """Test whether the checks of each TARGET find the bugs that can be injected into its reference.
 
-    Shows what found it, after how long, and the minimized input. Exit 1 when one was not found, or
-    when an input fails without its fault, too.
+    Each bug is injected in turn and fuzzed with the checks that must find it. The output shows the
+    check that found it, the time that took, and the minimized input.
+
+    Exits with code 1 if a bug was not found, or if an input also fails without the injected bug.
     """
     terms = _terms(**given)
     registry = discover()
@@ -61,7 +63,7 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
         for found, fault in chosen:
             home = folder / "home"
             home.mkdir()
-            (home / "envs").symlink_to(envs)  # what was compiled for one is there for the next
+            (home / "envs").symlink_to(envs)  # reuse compiled files for the next bug
             hunts.append(hunt(found, fault, registry, home, terms))
             shutil.rmtree(home)
             click.echo(_json(hunts[-1]) if as_json else _row(hunts[-1], chosen))
@@ -73,7 +75,7 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
 def _terms(
     seconds: float | None, executions: int | None, parallel: int, seed: int | None, minimize: bool
 ) -> Terms:
-    """The terms of every hunt, from the options as given."""
+    """Validate the options and return the settings for fuzzing each injected bug."""
     if seconds is None:
         seconds = DEFAULT_S if executions is None else LONGEST_S
     if not 3 <= seconds < float("inf") or parallel < 1:

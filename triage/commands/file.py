@@ -1,4 +1,7 @@
-"""`triage file`: crashes become GitHub issues, one each, kept up to date; dry without --yes."""
+"""`triage file`: keeps one GitHub issue up to date for each crash.
+
+Without --yes it is a dry run.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ from fuzzfarm.triage.github.threads import View
 from fuzzfarm.triage.text import safe
 
 REPOSITORY = re.compile(r"[A-Za-z0-9][\w-]{0,99}/(?!\.{1,2}$)[\w.-]{1,100}", re.ASCII)
-"""An owner and a repository; enterprise-managed users have an underscore in their name."""
+"""The pattern of `OWNER/NAME`. The names of enterprise-managed users contain an underscore."""
 API = "https://api.github.com"
 TOKENS = ("GITHUB_TOKEN", "GH_TOKEN")
 HIDDEN = "(token)"
@@ -41,7 +44,7 @@ HIDDEN = "(token)"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Request:
-    """The command line."""
+    """The arguments and options of the command."""
 
     crash_ids: tuple[str, ...]
     all_new: bool
@@ -77,14 +80,18 @@ class Request:
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(**given: Any) -> int:
-    """File crashes as GitHub issues: exactly one for each, edited when it is seen again.
+    """File one GitHub issue for each crash, and update it when the crash occurs again.
 
-    An issue is closed after clean replays of a fixed version, reopened when the bug comes back, and
-    left alone when a person labelled it wontfix or fuzz-ignore, closed it as not planned, or called
-    it a duplicate (whose target gets the news). What may be a security hole is never put into a
-    public issue: a report is written to private/ in the home. The token comes from GITHUB_TOKEN or
-    GH_TOKEN. Under the cap the worst kinds come first (death, memory, hang, oracle, exception), of
-    one kind the oldest. Run it again whenever it was stopped: nothing is filed twice.
+    An issue is closed after a fixed version passes enough replays, and reopened if the bug returns.
+    It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as not planned. If
+    it was marked as a duplicate, the original issue receives the updates.
+
+    A possible security bug never goes into a public issue. Its report is written to private/ in the
+    state directory instead.
+
+    The token is read from GITHUB_TOKEN or GH_TOKEN. If --cap limits the new issues, the most severe
+    kinds come first (death, memory, leak, hang, oracle, exception), and the oldest crash within a
+    kind. You can rerun the command after an interruption: nothing is filed twice.
     """
     request = Request(**given)
     if not REPOSITORY.fullmatch(request.repo):
@@ -120,14 +127,14 @@ def _results(
     token: str,
     hide: Callable[[str], str],
 ) -> Iterator[Done]:
-    """What is done, or with a dry run would be."""
+    """Yield the result of each action, or in a dry run each planned action."""
     home, registry, candidates = known
     rules = Rules(time.time(), request.cap, request.close_after)
     if not token:
         unseen = [_noted(one, request.repo) for one in _judged(candidates, registry, False)]
         yield from map(describe, plan(unseen, View(request.repo), rules))
         return
-    # Only now: the client takes half a second to import, which no other verb shall wait for.
+    # Importing the GitHub client takes half a second, which other subcommands must not pay.
     with needed("triage", "triage file"):
         from fuzzfarm.triage.github.filing import Filing
         from fuzzfarm.triage.github.retries import Patience
@@ -157,7 +164,7 @@ def _results(
 
 
 def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Candidate]:
-    """The chosen crashes, each with the reason why it must stay out of GitHub, if there is one."""
+    """Yield the selected crashes, each with the reason not to file it, if there is one."""
     if request.crash_ids:
         chosen = {crash.id: crash for crash in (load(home, name) for name in request.crash_ids)}
     else:
@@ -186,14 +193,14 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
 def _judged(
     candidates: list[Candidate], registry: Registry, all_may_be_told: bool
 ) -> Iterator[Candidate]:
-    """The candidates, those that must not be told in public marked as such."""
+    """Yield the candidates, with `private` set on those that must not be disclosed."""
     for candidate in candidates:
         reason = "" if all_may_be_told else sensitive.reason(candidate.crash, registry)
         yield dataclasses.replace(candidate, private=reason)
 
 
 def _noted(candidate: Candidate, repo: str) -> Candidate:
-    """Without a token the home's own note is all that is known of an issue."""
+    """Skip a crash whose issue is recorded locally. Without a token, GitHub cannot be asked."""
     for name, issue in candidate.crash.issues.items():
         if name.casefold() == repo.casefold() and not candidate.leave:
             return dataclasses.replace(candidate, leave=f"filed as {issue.url}")
@@ -201,8 +208,10 @@ def _noted(candidate: Candidate, repo: str) -> Candidate:
 
 
 def _teller(registry: Registry) -> Callable[[Crash], Told]:
-    """A function that gives the invariants of a crash, and a stand-alone test where one can be
-    made; its tests share the work on what they have in common."""
+    """Return a function that collects a crash's check summaries and its stand-alone test.
+
+    All its calls share one cache of parsed source code.
+    """
     from fuzzfarm.triage.export.closure import Library
 
     library = Library()
@@ -232,12 +241,12 @@ def _token() -> str:
 
 
 def _hider(token: str) -> Callable[[str], str]:
-    """Takes the token out of whatever is shown, sent or written."""
+    """Return a function that removes the token from any text that is shown, sent or written."""
     return lambda text: text.replace(token, HIDDEN) if token else text
 
 
 class _Shown:
-    """The result on stdout: lines at once, or one JSON object at the end; a summary on stderr."""
+    """The output: a line for each action or one JSON object on stdout, and a summary on stderr."""
 
     def __init__(self, request: Request, hide: Callable[[str], str]) -> None:
         self._request = request
@@ -246,11 +255,11 @@ class _Shown:
 
     @property
     def failed(self) -> bool:
-        """Whether something could not be filed."""
+        """Whether an action failed."""
         return any(done.what == "fail" for done in self._done)
 
     def add(self, done: Done) -> None:
-        """Add a line."""
+        """Record an action, and print its line unless the output is JSON."""
         self._done.append(done)
         if not self._request.as_json:
             number = f"#{done.number}" if done.number else ""
@@ -258,7 +267,7 @@ class _Shown:
             click.echo(self._hide(f"{done.what:<8}  {done.crash.id}  {rest}"))
 
     def end(self, at_end: bool) -> None:
-        """The summary; not of nothing, if that is because something went wrong."""
+        """Print the JSON and the summary. Omit the summary if an error came before any action."""
         counts = collections.Counter(done.what for done in self._done)
         if self._request.as_json:
             actions = [

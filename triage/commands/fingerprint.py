@@ -1,4 +1,4 @@
-"""`triage fingerprint`: what names the failure in a traceback, a native stack or a log."""
+"""`triage fingerprint`: computes the fingerprint of a traceback, a native stack or a log."""
 
 from __future__ import annotations
 
@@ -25,12 +25,14 @@ from fuzzfarm.triage.tracebacks.text import read
 @click.argument("files", nargs=-1, required=True, metavar="FILE...", type=pathlib.Path)
 @click.option("--died", metavar="CAUSE", help="FILE is the log of a server that died of CAUSE.")
 def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
-    """Print FILE, a tab and its fingerprint, one line for each file, in the order given.
+    """Print the fingerprint of the last failure in each FILE.
 
-    Each holds traceback or faulthandler text, perhaps inside a log; the last complete one counts.
-    With --died SIGSEGV (or "exit 3") a log without any is named by what it says last.
-    A file without any gets `none`, and the reason on stderr; the exit code is then 2.
-    Where a text lacks something that the name depends on, stderr says "not sure" and why.
+    A file holds a traceback or faulthandler output, possibly inside a log. Each output line has the
+    file's name, a tab and the fingerprint, in the order of the arguments. With --died, a log
+    without a stack is fingerprinted by its last message.
+
+    A file without a failure gets `none`, the reason goes to stderr, and the exit code is 2. If the
+    text lacks something that the fingerprint depends on, stderr shows "not sure" and the reason.
     """
     if died is not None and not _is_cause(died):
         raise FarmError(f"--died {died!r}: give a signal or an exit code: SIGSEGV, 'exit 3'")
@@ -56,7 +58,7 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
 
 def _line(failure: Failure, text: str, died: str | None) -> str:
     """Return the fingerprint of the failure in a log, without any secret of that log."""
-    # Text does not say which modules are the subject's: the innermost foreign ones count.
+    # The subject's modules are unknown here, so the innermost third-party frames are used.
     line, hidden = fingerprint(failure, own=()), mask(text)
     if hidden == text:
         return line

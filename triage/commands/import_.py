@@ -1,4 +1,4 @@
-"""`triage import`: crashes of other homes, artifacts of CI, exports, and other fuzzers' files."""
+"""`triage import`: merges in state directories, CI artifacts, exports and raw crash files."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ from fuzzfarm.triage.importing.sources import check
 from fuzzfarm.triage.text import line, safe
 
 SHOWN = 20
-"""Lines about what was refused, of each import; the rest is counted, and all are in the JSON."""
+"""The most rejected items that are printed. The rest are counted, and the JSON lists all."""
 NAMED = 8
-"""Names of inputs that did not fail."""
+"""The most names of passing inputs that are printed."""
 LEFT_BEHIND_S = 24 * 3600.0
-"""A scratch folder as old as this is of an import that was killed."""
+"""The age in seconds at which a scratch folder is taken to be left over from a killed import."""
 
 
 @click.command("import")
@@ -49,14 +49,17 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Bring in crashes from each PATH, told by its content: a home or a crash folder, a zip or tar
-    of either, an export, or crash files of libFuzzer, atheris, ClusterFuzz or AFL.
+    """Import crashes from other state directories, exports or other fuzzers.
 
-    Such files are run again on SELECTION, and stored if they fail. Nothing at PATH is changed.
-    Importing again changes nothing, and the order does not matter.
+    Each PATH is a state directory, a crash folder, a zip or tar archive of either, a JSON export,
+    or crash files of libFuzzer, atheris, ClusterFuzz or AFL. The type is detected automatically,
+    and PATH is never changed. Crash files of other fuzzers are replayed on the selection given with
+    --on, and stored if they fail.
 
-    Prints new crashes, then those that changed, as `triage list` does. Exit 2 when something could
-    not be read: it is named, and the rest is imported.
+    Repeating an import changes nothing, and the order of imports does not matter. New crashes and
+    then changed crashes are printed in the format of `triage list`.
+
+    Exits with code 2 if something could not be read. It is reported, and the rest is imported.
     """
     if max_mib < 1:
         raise FarmError(f"--max-mib {max_mib}: give a number from 1 up")
@@ -92,7 +95,7 @@ def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
 
 @contextlib.contextmanager
 def _scratch(home: Home) -> Iterator[pathlib.Path]:
-    """A folder in the home for what is unpacked; gone afterwards, also those of killed imports."""
+    """Yield a temporary folder in the state directory, after removing those of killed imports."""
     for left in home.root.glob(f"{SCRATCH}*"):
         with contextlib.suppress(OSError):
             if time.time() - left.stat().st_mtime > LEFT_BEHIND_S:
@@ -114,7 +117,7 @@ def _tell(account: Account, store: Home, home: pathlib.Path | None) -> None:
 
 
 def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
-    """The crashes as they are stored now, by id."""
+    """Yield the stored crashes with these IDs, sorted by ID."""
     for crash in sorted(crashes):
         found = read(store.crash(crash))
         if isinstance(found, Crash):

@@ -1,4 +1,4 @@
-"""`triage keep`: a crash's input for ever."""
+"""`triage keep`: stores a crash's input in the repository as a regression test."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ from fuzzfarm.triage.text import safe
 )
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
-    """Write the smallest input of each crash into the repository, as a regression test.
+    """Store the smallest input of each crash in the repository, as a regression test.
 
-    Every later run of its check replays it first, on whatever subject; so does the contract test.
+    Every later run of the crash's check replays the input first, on any subject. The contract test
+    also replays it.
     """
     store = find_home(home or default_root())
     chosen = [crashes.load(store, item) for item in crash_ids]

@@ -1,4 +1,4 @@
-"""`triage list`: all stored crashes, one line each, the latest last."""
+"""`triage list`: prints one line for each stored crash, the most recently seen last."""
 
 from __future__ import annotations
 
@@ -23,10 +23,12 @@ from fuzzfarm.triage.text import line, safe
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
-    """List what was found; each line ends with the command that replays it.
+    """List the stored crashes, each with the command that replays it.
 
-    With --json: {"crashes": […], "alike": […], "problems": […]}. Crashes that are probably one bug
-    are named on stderr; so is what cannot be read, and the exit code is then 2.
+    Crashes that are probably the same bug are reported on stderr. Damaged crash folders are also
+    reported there, and make the exit code 2.
+
+    With --json, the output is {"crashes": […], "alike": […], "problems": […]}.
     """
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)

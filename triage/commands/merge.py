@@ -1,4 +1,4 @@
-"""`triage merge`: a person says that crashes are one bug."""
+"""`triage merge`: records that several crashes are the same bug."""
 
 from __future__ import annotations
 
@@ -28,9 +28,10 @@ from fuzzfarm.triage.text import safe
 def command(
     into: str, others: tuple[str, ...], reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Count the sightings of all other crashes as the first one's, now and later.
+    """Merge crashes that are the same bug into the first one.
 
-    The decision is kept in the repository. Each old id still names the crash.
+    Past and future occurrences of the other crashes count towards the first. The decision is stored
+    in the repository, and the old IDs keep working.
     """
     store = open_home(home or default_root())
     first = crashes.load(store, into)
@@ -64,7 +65,7 @@ def command(
 
 
 def _apart(decided: Rulings, crash: Crash) -> Rulings:
-    """Without what was merged into the crash, or it into another."""
+    """Return the decisions without the merges into this crash, or else without its own merge."""
     kept = tuple(item for item in decided.merged if item.into != crash.id)
     if kept != decided.merged:
         return dataclasses.replace(decided, merged=kept)

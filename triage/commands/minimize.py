@@ -1,4 +1,4 @@
-"""`triage minimize`: the input of a crash made small."""
+"""`triage minimize`: reduces the input of a crash."""
 
 from __future__ import annotations
 
@@ -41,10 +41,12 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Make the input of a crash as small as it can be while it fails the same way.
+    """Reduce a crash's input to the smallest one that still fails in the same way.
 
-    It runs on the version that it was found on. What was reached when the time is up, or at Ctrl-C,
-    is kept, and the next call goes on from there. Exit 1 when the crash does not fail any more.
+    The input runs on the version in which the crash was found. At the time limit or on Ctrl-C, the
+    smallest input so far is saved, and the next call continues from it.
+
+    Exits with code 1 if the crash cannot be reproduced.
     """
     if not 0 < seconds < float("inf"):
         raise FarmError(f"--seconds {seconds:g}: give a number above 0")
@@ -65,7 +67,7 @@ def command(
 
 
 class _Say:
-    """Progress on stderr: one line a second at most, none when it is quick."""
+    """A progress printer for stderr: at most one line a second, and none in the first second."""
 
     def __init__(self, size: int) -> None:
         self._size = size

@@ -1,4 +1,4 @@
-"""`triage show`: everything that is known of one crash."""
+"""`triage show`: prints everything that is stored about one crash."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 @click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
 def command(crash_id: str, home: pathlib.Path | None, as_json: bool) -> None:
-    """Show facts, stack and input of a crash; any unique beginning of its id names it."""
+    """Show the details of a crash: what failed and where, its history, stack and input.
+
+    CRASH-ID may be any unique prefix of the ID.
+    """
     store = find_home(home or default_root())
     crash = load(store, crash_id)
     if as_json:
@@ -77,7 +80,7 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
 
 
 def _stack(crash: Crash) -> list[str]:
-    """The trace that was kept, or the frames when there was none (a silent death)."""
+    """Return the lines of the stored trace, or of the frames if the process printed none."""
     failure = crash.example.failure
     if failure.text.strip():
         return failure.text.rstrip().splitlines()

@@ -1,4 +1,4 @@
-"""`triage split`: a person says that a crash is two bugs."""
+"""`triage split`: records that one crash ID covers two different bugs."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ from fuzzfarm.triage.text import safe
 def command(
     crash_id: str, where: str | None, reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Count sightings of a crash that have TEXT in their message or stack as another crash.
+    """Split off the occurrences of a crash whose message or stack contains TEXT as a new crash.
 
-    The decision is kept in the repository. Of earlier sightings only the one that the crash is
-    replayed with is known in full: it decides where their counts stay.
+    The decision is stored in the repository. Of the earlier occurrences, only the stored example is
+    known in full, so all earlier counts go to the crash that this example belongs to.
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)

@@ -1,4 +1,4 @@
-"""`triage verify`: whether crashes still fail, in clean processes."""
+"""`triage verify`: replays crashes in fresh processes to see whether they still fail."""
 
 from __future__ import annotations
 
@@ -37,10 +37,12 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Replay each crash on the version it was found on, and on the installed one if that differs.
+    """Replay crashes in fresh processes and update their states.
 
-    The outcome becomes part of the crash: confirmed, flaky (k of n, and the suspected reason),
-    fixed, or regressed. Exit 1 when one regressed, 3 when one could not be tried.
+    Each crash runs on the version in which it was found, and also on the installed version if that
+    differs. Its state becomes confirmed, flaky (with the suspected reason), fixed or regressed.
+
+    Exits with code 1 if a crash regressed, and with code 3 if a crash could not be replayed.
     """
     if times < 1:
         raise FarmError(f"--times {times}: give a number from 1 up")
@@ -70,8 +72,11 @@ def command(
 
 
 def _selections(crash: Crash) -> list[str | None]:
-    """Selections of the crash: as it was found, and without the pin, which means what is installed
-    now."""
+    """Return the selections to replay on.
+
+    None stands for the selection that the crash was found on. The unpinned selection is added if
+    another version is installed.
+    """
     from fuzzfarm.targets.discovery.requirements import installed
 
     unpinned, _, version = crash.example.selection.partition("==")

@@ -1,1 +1,1 @@
-"""Crashes for other programs: a stand-alone test, JSON, SARIF, JUnit XML, Markdown."""
+"""Exports crashes as stand-alone tests, JSON, SARIF, JUnit XML and Markdown."""

@@ -1,8 +1,8 @@
-"""What a check and an adapter need of the farm's and the user's code, and nothing else of it.
+"""Finds the code of fuzzfarm and of the user's target that a check and an adapter depend on.
 
-From the two functions on, every name is followed to the top-level statement that binds it, also
-through imports, so that only what can be reached is kept. What a module does when it is imported
-is kept with it.
+Starting from these two functions, each name is followed through imports to the top-level statement
+that binds it, so that only reachable code is kept. Statements with import-time side effects are
+kept with their module.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from fuzzfarm.triage.export.statements import Import, Module
 
 
 class Library:
-    """Closures that were made, and what they have in common."""
+    """A cache of closures and parsed modules, shared by all tests of one export."""
 
     def __init__(self) -> None:
         self._shelf = Shelf()
@@ -26,7 +26,7 @@ class Library:
         self._closures: dict[object, Closure | FarmError] = {}
 
     def closure(self, roots: tuple[str, ...], wanted: tuple[tuple[str, str], ...]) -> Closure:
-        """The closure of these names, see `Closure`; the same object for the same ones."""
+        """Return the `Closure` of these names. Equal arguments return the same object."""
         if roots not in self._reaches:
             self._reaches[roots] = Reach(roots, self._shelf)
         if (roots, wanted) not in self._closures:
@@ -42,11 +42,11 @@ class Library:
 
 
 class Closure:
-    """The kept pieces of the modules that are copied; all others are only imported.
+    """The top-level statements ("pieces") that must be copied into a stand-alone test.
 
-    `wanted` are pairs of a module and a name in it: what `from module import name` needs is kept,
-    nothing when the module is not to be copied. FarmError when the source of a module cannot be
-    had, or when it reads files that lie beside it.
+    `wanted` holds (module, name) pairs. Everything that `from module import name` needs is kept,
+    unless the module is imported instead of copied. The constructor raises FarmError if a module
+    has no source, or if it reads files from its own folder.
     """
 
     def __init__(self, wanted: Iterable[tuple[str, str]], reach: Reach, shelf: Shelf) -> None:
@@ -54,7 +54,7 @@ class Closure:
         self._shelf = shelf
         self._waiting: list[tuple[str, int]] = []
         self._kept: dict[str, set[int]] = {}
-        """Module → numbers of its pieces; a module without any is imported all the same."""
+        """The indexes of the kept pieces by module. A module without any is still imported."""
         for module, name in wanted:
             self._keep(reach.of_name(module, name))
             while self._waiting:
@@ -62,7 +62,7 @@ class Closure:
 
     @functools.cached_property
     def modules(self) -> list[Module]:
-        """The kept modules, by name, with only the kept pieces."""
+        """The kept modules, sorted by name, each with only its kept pieces."""
         return [
             dataclasses.replace(
                 self._shelf.module(name),
@@ -73,7 +73,7 @@ class Closure:
 
     @functools.cached_property
     def foreign(self) -> set[str]:
-        """Modules that are imported from elsewhere, wherever a kept piece does."""
+        """The names of the modules that the kept code imports and that are not copied."""
         return {
             name
             for module in self.modules
@@ -83,11 +83,11 @@ class Closure:
         }
 
     def embeds(self, module: str) -> bool:
-        """Whether the code of `module` is taken over."""
+        """Return whether the code of `module` is copied into the test."""
         return self._reach.embeds(module)
 
     def is_module(self, imported: Import) -> bool:
-        """Whether a thing imported from an embedded module is itself an embedded module."""
+        """Return whether an import from a copied module refers to a module."""
         return self._reach.is_module(imported)
 
     def _keep(self, needs: Needs) -> None:

@@ -1,4 +1,4 @@
-"""What one top-level statement needs of the code that is copied with it."""
+"""Finds the direct dependencies of a top-level statement within the code that is copied."""
 
 from __future__ import annotations
 
@@ -17,17 +17,19 @@ _FILES = ("importlib.resources", "importlib_resources", "pkg_resources")
 
 @dataclasses.dataclass(slots=True)
 class Needs:
-    """What has to be kept, in the order in which it was met."""
+    """The modules and pieces that a statement depends on, in the order of discovery."""
 
     modules: dict[str, None] = dataclasses.field(default_factory=dict)
-    """Modules that are imported, if only for what that does."""
+    """The modules that must be imported, even if only for their side effects."""
     pieces: dict[tuple[str, int], None] = dataclasses.field(default_factory=dict)
-    """Modules and numbers of their pieces."""
+    """Pairs of a module's name and the index of a piece in it."""
 
 
 class Reach:
-    """Needs of pieces, each found once, where the modules at or below `roots` are copied and all
-    others imported."""
+    """A cache of each piece's dependencies.
+
+    Modules at or below `roots` are copied, and all other modules are imported.
+    """
 
     def __init__(self, roots: tuple[str, ...], shelf: Shelf) -> None:
         self._roots = roots
@@ -37,28 +39,30 @@ class Reach:
         self._needs: dict[tuple[str, int], Needs] = {}
 
     def embeds(self, module: str) -> bool:
-        """Whether the code of `module` is copied."""
+        """Return whether the code of `module` is copied into the test."""
         if module not in self._embedded:
             is_below = any(below(module, root) for root in self._roots)
             self._embedded[module] = is_below or aliased_module(module) is not None
         return self._embedded[module]
 
     def effects(self, module: str) -> list[int]:
-        """Numbers of the pieces that do something when the module is imported."""
+        """Return the indexes of the module's pieces that have import-time side effects."""
         if module not in self._effects:
             pieces = self._shelf.module(module).pieces
             self._effects[module] = [at for at, piece in enumerate(pieces) if piece.effect]
         return self._effects[module]
 
     def of_name(self, module: str, name: str) -> Needs:
-        """What `from module import name` needs; nothing when the module is not copied."""
+        """Return the dependencies of `from module import name`; none if the module is not
+        copied."""
         needs = Needs()
         if self.embeds(module):
             self._need(needs, module, name, f"{module}:{name}")
         return needs
 
     def of_piece(self, module: str, at: int) -> Needs:
-        """What piece `at` of the module needs; FarmError when it reads files beside it."""
+        """Return the dependencies of piece `at`; raise FarmError if it reads its package's
+        files."""
         needs = self._needs.get((module, at))
         if needs is None:
             needs = Needs()
@@ -67,20 +71,21 @@ class Reach:
         return needs
 
     def is_module(self, imported: Import) -> bool:
-        """Whether a thing imported from a copied module is itself a copied module."""
+        """Return whether an import from a copied module refers to a module."""
         return imported.attribute is None or (
             self.embeds(imported.module)
             and not self._shelf.binding(imported.module, imported.attribute)
         )
 
     def _enter(self, needs: Needs, name: str) -> None:
-        """The module is imported, with its packages."""
+        """Add the module and its parent packages to `needs`."""
         parts = name.split(".")
         packages = (".".join(parts[:count]) for count in range(1, len(parts) + 1))
         needs.modules.update((module, None) for module in packages if self.embeds(module))
 
     def _need(self, needs: Needs, module: str, name: str, by: str) -> None:
-        """Add what `name` of `module` is: its own, a module below it, or all there is."""
+        """Add the definition of `name` in `module`: its pieces, a submodule, or the whole
+        module."""
         self._enter(needs, module)
         numbers = self._shelf.binding(module, name)
         needs.pieces.update(((module, at), None) for at in numbers)
@@ -126,7 +131,7 @@ class Reach:
         for name in self._public_names(module, imported):
             self._need(needs, FARM, name, module)
         if imported.module == FARM and imported.attribute in (None, "*"):
-            return  # the whole public API would bring most of the farm along
+            return  # the whole public API would pull in most of fuzzfarm
         if imported.attribute == "*" or (imported.attribute is None and not imported.renamed):
             self._whole(needs, imported.module)
         elif (aliased := self._alias(imported)) is None and imported.attribute is not None:
@@ -148,7 +153,10 @@ class Reach:
         return sorted(name for name in used if self._shelf.binding(FARM, name))
 
     def _alias(self, imported: Import | None) -> str | None:
-        """The copied module that an import binds; what is read of it decides what is kept."""
+        """Return the copied module that an import binds, or None.
+
+        Only the attributes that the code reads from that module need to be kept.
+        """
         if imported is None or not self.embeds(imported.module) or imported.attribute == "*":
             return None
         if imported.attribute is None:
@@ -158,12 +166,12 @@ class Reach:
 
 
 def below(name: str, root: str) -> bool:
-    """Whether the module `name` is `root`, or in it."""
+    """Return whether the module `name` is `root` or one of its submodules."""
     return name == root or name.startswith(f"{root}.")
 
 
 def mentioned(piece: Piece) -> Iterator[str]:
-    """Names of the modules that the piece imports or names."""
+    """Yield the names of the modules that the piece imports, including by `import_module`."""
     if piece.imported is not None:
         yield piece.imported.module
     for inner in piece.inner:

@@ -1,4 +1,4 @@
-"""A crash with all that an export says of it: what persons decided, and what its target tells."""
+"""Combines a crash with its triage decision and its check's summary, for the export formats."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ class Entry:
     crash: Crash
     accepted: Accepted | None = None
     check: str = ""
-    """The check that its example failed."""
+    """The name of the check that failed."""
     promise: str = ""
-    """What that check says of itself; empty when the target is not here."""
+    """The summary of that check; empty if the target is not available."""
 
     @property
     def rule(self) -> str:
-        """`resp:parse`: what was broken."""
+        """The target and check that failed, such as `resp:parse`."""
         return f"{self.crash.target}:{self.check}" if self.check else self.crash.target
 
     @property
     def where(self) -> Frame | None:
-        """The innermost frame of the subject; else of anything; None without a stack."""
+        """The subject's innermost frame, or else any innermost frame; None without a stack."""
         failure, own = self.crash.example.failure, self.crash.example.own
         frames = [frame for link in (failure, *failure.chain) for frame in reversed(link.frames)]
         if failure.members or any(frame.project for frame in frames):
@@ -44,14 +44,14 @@ class Entry:
 
     @property
     def trace(self) -> str:
-        """The stack as it was printed, or as it is known; never empty."""
+        """The printed traceback, or else a list of the known frames. It is never empty."""
         failure = self.crash.example.failure
         frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
         return failure.text.strip() or "\n".join(frames) or "The process ended without a word."
 
 
 def entries(crashes: Iterable[Crash], registry: Registry) -> list[Entry]:
-    """The crashes as entries, in order; FarmError when a file of rulings cannot be understood."""
+    """Return an entry for each crash; raise FarmError if a decisions file is invalid."""
     rulings: dict[str, Rulings] = {}
     made: list[Entry] = []
     for crash in crashes:
@@ -65,11 +65,11 @@ def entries(crashes: Iterable[Crash], registry: Registry) -> list[Entry]:
     return made
 
 
-@functools.lru_cache(maxsize=8192)  # the same frames come again and again
+@functools.lru_cache(maxsize=8192)  # many crashes share frames
 def path_of(frame: Frame, root: pathlib.Path) -> str:
-    """Where the source is: below `root`, else below the place that it was installed to, with `/`.
+    """Return the frame's source path, relative to `root` or else to its installation folder.
 
-    The same on every machine for a package: `redis/_parsers/resp2.py`.
+    For an installed package, the path is the same on every machine: `redis/_parsers/resp2.py`.
     """
     path = pathlib.PurePosixPath(frame.file)
     parts = path.parts

@@ -1,4 +1,4 @@
-"""The test of a crash that would take pytest with it: in a process of its own, with limits."""
+"""Generates tests that run in a subprocess with limits, for crashes that would stop pytest."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ MODULES: Final = ["faulthandler", "os", "resource", "subprocess", "sys"]
 NAMES: Final = frozenset(
     {"PASSED", "OTHER", "Hang", "main", "stop", "subject", "signal", "time", "traceback", "pathlib"}
 )
-"""Names of the test's own that copied code must not have."""
+"""The names that the generated test defines, and that copied code therefore must not define."""
 GRACE_S: Final = 60
-"""Wall seconds that a busy machine gets beyond five times the check's CPU seconds."""
+"""Wall-clock seconds added to five times the check's CPU limit, to allow for a busy machine."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Calls:
-    """How a test reaches what it calls: lines to run first, and two expressions."""
+    """The source fragments with which a test calls the adapter (`subject`) and the check."""
 
     imports: tuple[str, ...]
-    """Empty: everything is in the file's own namespace."""
+    """The lines to run first; empty if all code is in the test file's own namespace."""
     subject: str
     check: str
     behind: bool = False
@@ -44,30 +44,30 @@ class Calls:
         return f"awaited({expression})" if self.awaits else expression
 
     def run(self, subject: str) -> str:
-        """The statements that run the check on `DATA` with the subject of that name."""
+        """Return the statements that run the check on `DATA`, with `subject` as its subject."""
         last = self.call(f"{self.check}(DATA, {subject})")
         first = self.call(f"{self.check}(data, {subject})")
         return f"{_BEFORE.format(call=first)}\n{last}" if self.behind else last
 
 
 def is_wanted(crash: Crash) -> bool:
-    """Whether the crash would end or block pytest itself."""
+    """Return whether the crash would end or block pytest itself."""
     return crash.kind in ("death", "hang", "memory") or crash.example.failure.type in _ENDING
 
 
 def promise(crash: Crash) -> str:
-    """What the test tells, in a sentence."""
+    """Return the sentence for the test's docstring that states when the test fails."""
     return _PROMISE.get(crash.kind, "The test fails as long as the bug is there.")
 
 
 def modules(kind: str) -> list[str]:
-    """What the test imports."""
+    """Return the modules that the test for this kind of crash imports."""
     more = {"hang": ["signal", "time", "traceback"], "memory": ["pathlib", "traceback"]}
     return [*MODULES, *more.get(kind, ["traceback"] if kind == "death" else [])]
 
 
 def source(kind: str, check: Check, calls: Calls) -> list[str]:
-    """The body of the test, and the top-level statements that it needs."""
+    """Return the body of the test, followed by the top-level statements that it needs."""
     other = kind in _CAUGHT
     limit_s = math.ceil(5 * check.timeout_s) + GRACE_S
     expected = "in (PASSED, OTHER)" if other else "== PASSED"
@@ -134,11 +134,11 @@ except {caught}:
     traceback.print_exc()
     os._exit(OTHER)"""
 _CAUGHT: Final[dict[str, tuple[str, str]]] = {
-    "death": ("", "BaseException"),  # the panic of a Rust extension is one, too
+    "death": ("", "BaseException"),  # includes the panic of a Rust extension
     "hang": ("", "Exception"),
     "memory": ("except MemoryError:\n    raise\n", "Exception"),
 }
-"""Kind → clauses for what it is about, and what else counts as another bug."""
+"""For each kind of crash: extra `except` clauses, and the exceptions that count as another bug."""
 _LIMIT: Final = {
     "hang": """\
 signal.signal(signal.SIGVTALRM, stop)

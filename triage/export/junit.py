@@ -1,4 +1,4 @@
-"""Crashes as JUnit XML: a suite for each target, a case for each crash."""
+"""Exports crashes as JUnit XML, with a suite for each target and a test case for each crash."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ from fuzzfarm.triage.text import literal, replay_command, safe
 
 
 def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
-    """The report. A crash is an `error`, a broken oracle a `failure`; one that a person accepted
-    is skipped, and one that is fixed passes. `home` is what `--home` was."""
+    """Return the XML report. `home` is the value of `--home`, for the replay commands.
+
+    A violation is a `failure` and any other crash an `error`. An accepted crash is skipped, and a
+    fixed crash passes.
+    """
     top = ET.Element("testsuites", name="fuzzfarm")
     for target in sorted({entry.crash.target for entry in entries}):
         chosen = [entry for entry in entries if entry.crash.target == target]
@@ -27,7 +30,7 @@ def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
         for entry in chosen:
             _case(suite, entry, home)
     for name, value in _totals(entries).items():
-        if name != "skipped":  # the schema of Jenkins knows it for suites only
+        if name != "skipped":  # the Jenkins schema allows this attribute only on suites
             top.set(name, value)
     ET.indent(top, " ")
     text = for_markup(ET.tostring(top, encoding="unicode"))
@@ -84,12 +87,12 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
 
 
 def _safe(text: str) -> str:
-    """The text with everything that XML cannot hold, or that a reader cannot see, escaped."""
+    """Return the text with secrets masked, and with invisible and non-XML characters escaped."""
     return safe(mask(text), keep="\n\t")
 
 
 def _moment(time_s: float) -> str:
     try:
         return f"{datetime.datetime.fromtimestamp(time_s, datetime.UTC):%Y-%m-%dT%H:%M:%S}"
-    except (ValueError, OverflowError, OSError):  # a clock may be anything
+    except (ValueError, OverflowError, OSError):  # the stored time may be out of range
         return "1970-01-01T00:00:00"

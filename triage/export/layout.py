@@ -1,4 +1,4 @@
-"""Kept code as text: in one piece that reads like written by hand, or as modules in strings."""
+"""Formats copied code, either as one flat module or as a dictionary of module sources."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ MAX_COLUMNS = 100
 _MODULE_NAMES = frozenset({"__name__", "__file__", "__spec__", "__package__", "__doc__", "globals"})
 
 
-@functools.lru_cache(maxsize=512)  # by the closure's identity: crashes of one check share it
+@functools.lru_cache(maxsize=512)  # keyed by identity: crashes of one check share the closure
 def flat(closure: Closure, reserved: frozenset[str]) -> tuple[list[Import], str] | None:
-    """All kept code as that of one module: its imports, and the rest.
+    """Return all copied code as one module: its imports, and the remaining source.
 
-    None when a name would change its meaning: two modules use it for two things, a module is used
-    as a value, or it is one of `reserved` or what pytest would collect.
+    Return None if a name would change its meaning: two modules define it differently, a module is
+    used as a value, the name is in `reserved`, or pytest would collect it.
     """
     modules = [module for module in closure.modules if module.pieces]
     order = _order(modules, closure)
@@ -49,7 +49,7 @@ def flat(closure: Closure, reserved: frozenset[str]) -> tuple[list[Import], str]
 
 @functools.lru_cache(maxsize=512)  # crashes of one check share the closure
 def embedded(closure: Closure) -> str:
-    """The kept modules as a dictionary of their sources, called `SOURCES`."""
+    """Return the source of `SOURCES`, a dictionary from module name to module source."""
     lines = ["SOURCES = {"]
     for module in closure.modules:
         lines.append(f'    "{module.name}": {_string(_source(module))},')
@@ -57,7 +57,7 @@ def embedded(closure: Closure) -> str:
 
 
 def import_lines(imports: Iterable[Import]) -> str:
-    """Import statements, sorted as usual: the standard library first."""
+    """Return sorted import statements, with the standard library first."""
     standard: list[Import] = []
     foreign: list[Import] = []
     for item in set(imports):
@@ -85,11 +85,11 @@ def _import_block(imports: Sequence[Import]) -> str:
     return "\n".join(lines)
 
 
-# As one module
+# The flat layout
 
 
 def _own(module: Module) -> Iterator[str]:
-    """Names that a module gives to things of its own."""
+    """Yield the names that a module defines, as opposed to those that it imports."""
     for piece in module.pieces:
         if piece.imported is None:
             yield from piece.binds
@@ -110,7 +110,7 @@ def _embedded_imports(piece: Piece, closure: Closure) -> Iterator[Import]:
 
 
 def _is_plain(modules: Sequence[Module], closure: Closure) -> bool:
-    """Whether every import of embedded code is a function or the like, under its own name."""
+    """Return whether copied code is only imported as `from module import name`, without `as`."""
     for module in modules:
         if module.future - {"annotations"}:
             return False
@@ -133,7 +133,7 @@ def _is_ours(inner: Inner, closure: Closure) -> bool:
 
 
 def _order(modules: Sequence[Module], closure: Closure) -> list[Module] | None:
-    """Modules after those that they import; None when they import each other."""
+    """Return the modules in dependency order, or None if their imports form a cycle."""
     known = {module.name: module for module in modules}
     sorter: graphlib.TopologicalSorter[str] = graphlib.TopologicalSorter()
     for module in modules:
@@ -159,7 +159,7 @@ def _without_imports(module: Module, closure: Closure) -> list[Piece]:
 
 
 def _dropping(piece: Piece, inners: Sequence[Inner]) -> Piece:
-    """The piece without some import statements; an empty line after one goes as well."""
+    """Return the piece without these import statements and the empty line after each."""
     lines: list[str | None] = list(piece.text.split("\n"))
     for inner in inners:
         end = inner.last + 1
@@ -171,7 +171,7 @@ def _dropping(piece: Piece, inners: Sequence[Inner]) -> Piece:
 
 
 def _untested(piece: Piece) -> Piece:
-    """The piece without examples in docstrings, which pytest may be told to run."""
+    """Remove the piece's docstrings if they contain doctests, which pytest might run."""
     return _bare(piece) if ">>> " in piece.text else piece
 
 
@@ -185,7 +185,7 @@ def _body(pieces: Sequence[Piece]) -> str:
     return text
 
 
-# As modules in strings
+# The layout with modules in strings
 
 
 def _source(module: Module) -> str:
@@ -200,13 +200,13 @@ def _source(module: Module) -> str:
 
 
 def _air(pieces: Sequence[Piece]) -> str:
-    """What is between a heading and the first of these."""
+    """Return the line breaks between a heading and the first of these pieces."""
     return "\n\n\n" if pieces[0].definition else "\n\n"
 
 
-@functools.lru_cache(maxsize=1 << 14)  # targets share most of the farm's pieces
+@functools.lru_cache(maxsize=1 << 14)  # targets share most of fuzzfarm's pieces
 def _bare(piece: Piece) -> Piece:
-    """The piece without docstrings: they tell readers of another file."""
+    """Return the piece without docstrings, which were written for readers of the original file."""
     return dataclasses.replace(piece, text=_bare_text(piece.text))
 
 
@@ -227,7 +227,7 @@ def _bare_text(source: str) -> str:
 
 @functools.lru_cache(maxsize=4096)  # targets share most of the modules
 def _string(source: str) -> str:
-    """A literal of many lines, as readable as can be."""
+    """Return a string literal for the source, as a raw multi-line string where possible."""
     if not source:
         return '""'
     for quotes in ('"""', "'''"):

@@ -1,4 +1,4 @@
-"""Bytes and text as Python source: readable where that is possible, short where it is not."""
+"""Formats bytes and text as Python source. Long inputs are compressed."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ import zlib
 
 MAX_COLUMNS = 100
 READABLE = 2000
-"""Characters of source up to which bytes are written out."""
+"""The maximum length of an uncompressed bytes literal, in characters of source."""
 _REPEATED = re.compile(rb"(.{1,16}?)\1{15,}", re.DOTALL)
 
 
 def of_bytes(data: bytes) -> str:
-    """An expression of `data`, its lines indented for `NAME = …`.
+    """Return an expression for `data`, indented to follow `NAME = `.
 
-    Long repetitions are written as such (`b"[" * 5000`); what is still long is packed, which takes
-    the modules `base64` and `zlib` (see `is_packed`).
+    Long repetitions become products (`b"[" * 5000`). If the result is still long, it is compressed,
+    and then needs the modules `base64` and `zlib` (see `is_packed`).
     """
     parts = _parts(data)
     if sum(map(len, parts)) > READABLE:
@@ -35,12 +35,12 @@ def of_bytes(data: bytes) -> str:
 
 
 def is_packed(source: str) -> bool:
-    """Whether an expression of `of_bytes` needs modules."""
+    """Return whether an expression from `of_bytes` needs `base64` and `zlib`."""
     return source.startswith("zlib.")
 
 
 def in_docstring(text: str) -> str:
-    """The text, one paragraph per line, as the inside of a docstring: nothing in it can end it."""
+    """Escape the text so that it can stand inside a docstring without ending it."""
     plain = "".join(
         letter if letter.isprintable() else letter.encode("unicode_escape").decode("ascii")
         for letter in text
@@ -50,7 +50,7 @@ def in_docstring(text: str) -> str:
 
 
 def _parts(data: bytes) -> list[str]:
-    """Literals, and products of literals, whose sum is `data`."""
+    """Return literals, and products of literals, whose concatenation is `data`."""
     parts: list[str] = []
     at = 0
     for found in _REPEATED.finditer(data):
@@ -67,7 +67,7 @@ def _parts(data: bytes) -> list[str]:
 
 
 def _literal(data: bytes) -> str:
-    """Literal with double quotes, as formatters want it, unless that takes more escapes."""
+    """Return a bytes literal, in double quotes as formatters prefer unless that needs escapes."""
     source = repr(data)
     if source[1] == "'" and b'"' not in data:
         return f'b"{source[2:-1]}"'
@@ -75,8 +75,8 @@ def _literal(data: bytes) -> str:
 
 
 def _pieces(part: str) -> list[str]:
-    """A long literal as several that stand side by side."""
-    if len(part) <= MAX_COLUMNS - 6:  # as every product is
+    """Split a long literal into several adjacent literals, one for each line."""
+    if len(part) <= MAX_COLUMNS - 6:  # products are always short enough
         return [part]
     quote, inside = part[1], part[2:-1]
     atoms = re.findall(r"\\x..|\\.|[^\\]", inside)

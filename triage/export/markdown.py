@@ -1,4 +1,4 @@
-"""Crashes as a Markdown page: a table of all, and a section of each. Nothing in it is live."""
+"""Exports crashes as Markdown: a summary table and a section for each. All text is escaped."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from fuzzfarm.triage.markup import code, fence, inline
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
 MAX_TRACE_LINES = 60
-"""Lines of a stack that are shown, the innermost; the home has all."""
+"""The number of lines that are shown from the end of a stack."""
 
 
 def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
-    """The page; `home` is what `--home` was."""
+    """Return the page. `home` is the value of `--home`, for the replay commands."""
     return "\n".join(_lines(entries, home)) + "\n"
 
 

@@ -1,4 +1,4 @@
-"""Modules by name, each found and parsed once for all crashes of an export."""
+"""Finds and parses each module once for all crashes of an export."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.triage.export.statements import Module, parse
 
 
 class Shelf:
-    """Modules that were asked for, and what binds the names in them."""
+    """A cache of parsed modules, and of the pieces that bind each name in them."""
 
     def __init__(self) -> None:
         self._modules: dict[str, Module] = {}
@@ -23,15 +23,15 @@ class Shelf:
         self._there: dict[str, bool] = {}
 
     def module(self, name: str) -> Module:
-        """The module; FarmError when its source cannot be had."""
+        """Return the parsed module; raise FarmError if its source is not available."""
         if name not in self._modules:
             self._modules[name] = self._stand_in(name) or _read(name)
         return self._modules[name]
 
     def _stand_in(self, name: str) -> Module | None:
-        """Return plain imports in place of a module that relies on the farm's import machinery.
+        """Return plain imports in place of a module that relies on fuzzfarm's import machinery.
 
-        An exported test has neither the lazy public names nor the finder of old names.
+        An exported test has neither the lazy public names nor the import hook for old module names.
         """
         if name == FARM:
             return _reexporting(name, _EXPORTS, package=True)
@@ -45,7 +45,7 @@ class Shelf:
         return _reexporting(name, dict.fromkeys(names, current), package=module.package)
 
     def binding(self, module: str, name: str) -> list[int]:
-        """Numbers of the pieces of `module` that bind `name`."""
+        """Return the indexes of the pieces of `module` that bind `name`."""
         if module not in self._binding:
             numbers: dict[str, list[int]] = {}
             for number, piece in enumerate(self.module(module).pieces):
@@ -55,7 +55,7 @@ class Shelf:
         return self._binding[module].get(name, [])
 
     def has(self, module: str) -> bool:
-        """Whether there is a module of this name."""
+        """Return whether a module of this name exists."""
         if module not in self._there:
             self._there[module] = _is_there(module)
         return self._there[module]
@@ -87,7 +87,7 @@ def _is_there(module: str) -> bool:
 
 
 def _source_of(name: str, spec: ModuleSpec) -> str | None:
-    """What the module's loader gives; pytest's gives none, though there is a file."""
+    """Return the module's source from its loader, or from its file, as pytest's loader has none."""
     get_source: Callable[[str], str | None] | None = getattr(spec.loader, "get_source", None)
     if get_source is not None:
         return get_source(name)
@@ -97,7 +97,7 @@ def _source_of(name: str, spec: ModuleSpec) -> str | None:
 
 
 def _read(name: str) -> Module:
-    """The module's source, without importing it (only the packages around it)."""
+    """Read and parse a module's source. Only its parent packages are imported."""
     try:
         spec = importlib.util.find_spec(name)
     except (ImportError, ValueError):

@@ -1,4 +1,4 @@
-"""Crashes as JSON that loses nothing: `triage import` reads it back."""
+"""Exports crashes as lossless JSON, which `triage import` reads back."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.targets.support.escaping import for_json
 
 FORMAT: Final = 1
-"""Version of the object around the crashes; each says the format of its own facts."""
+"""The format version of the enclosing object. Each crash record has its own version."""
 
 
 def document(crashes: Iterable[Crash]) -> str:
-    """`{"format": 1, "crashes": […]}`, one line of ASCII for each crash."""
+    """Return `{"format": 1, "crashes": […]}`, with one line of ASCII for each crash."""
     lines = [for_json(json.dumps(record(crash))) for crash in crashes]
     return f'{{"format": {FORMAT}, "crashes": [\n' + ",\n".join(lines) + "\n]}\n"
 
 
 def record(crash: Crash) -> dict[str, Any]:
-    """All facts of one crash, its input as base64 and its trace."""
+    """Return all data of one crash, including its trace and its input in base64."""
     return {
         **to_json(crash),
         "input": base64.b64encode(crash.data).decode("ascii"),

@@ -1,5 +1,6 @@
-"""Crashes as SARIF 2.1.0, within the limits of GitHub's code scanning: a rule for each check, a
-result for each crash.
+"""Exports crashes as SARIF 2.1.0, within the limits of GitHub code scanning.
+
+Each check becomes a rule, and each crash a result.
 """
 
 from __future__ import annotations
@@ -21,12 +22,18 @@ from fuzzfarm.triage.text import replay_command, safe
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MAX_RESULTS: Final = 25_000
-"""Results of one run; more make more runs, each a category of its own."""
+"""The most results in one SARIF run.
+
+Further results go into more runs, with separate categories.
+"""
 MAX_FRAMES: Final = 100
-"""Frames of one stack: GitHub takes 10,000 locations of one result, readers fewer."""
+"""The most frames of one stack.
+
+GitHub accepts 10,000 locations, but fewer are readable.
+"""
 MAX_TEXT: Final = 2_000
 MAX_INPUT: Final = 16 * 1024
-"""Bytes of an input that are in the file."""
+"""The size in bytes up to which an input is embedded in the file."""
 _LEVEL: Final = {"fixed": "none", "flaky": "warning"}
 _HELP: Final = {
     "exception": "An exception that the subject does not document came out of it.",
@@ -39,24 +46,27 @@ _HELP: Final = {
 
 
 def document(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None = None) -> str:
-    """The log file. Paths are below `root` where they can be; `home` is what `--home` was."""
+    """Return the SARIF log, with paths relative to `root` where possible.
+
+    `home` is the value of `--home`, for the replay commands.
+    """
     chunks = [entries[at : at + MAX_RESULTS] for at in range(0, len(entries), MAX_RESULTS)] or [[]]
     runs = [
         _run(chunk, root, home, at if len(chunks) > 1 else None) for at, chunk in enumerate(chunks)
     ]
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": runs}
-    text = json.dumps(log, separators=(",", ":"))  # for programs, and size is limited
+    text = json.dumps(log, separators=(",", ":"))  # compact, because the file size is limited
     return for_json(text, mask if mask(text) != text else None) + "\n"
 
 
 def alerts(
     entries: Sequence[Entry], named: bool, states: Sequence[str]
 ) -> tuple[list[Entry], dict[str, int]]:
-    """The entries that code scanning shall show as open alerts, and how many are left out, by why.
+    """Return the entries to export, and the number of omitted entries for each reason.
 
-    GitHub ignores `kind`, `baselineState` and `suppressions`: each result is an open alert there.
-    So crashes that are fixed or accepted stay out, except when they were asked for: `named` one by
-    one, or the fixed ones by being among the chosen `states`.
+    GitHub ignores `kind`, `baselineState` and `suppressions`, and shows every result as an open
+    alert. Fixed and accepted crashes are therefore omitted unless the user `named` them. Fixed
+    crashes are also kept if `states` includes "fixed".
     """
     shown: list[Entry] = []
     left: dict[str, int] = {}
@@ -197,20 +207,20 @@ def _properties(entry: Entry) -> dict[str, Any]:
 
 
 def _stacks(failure: Failure, root: pathlib.Path) -> Iterator[dict[str, Any]]:
-    """Stacks, one for each exception of the chain and of a group, the innermost call first."""
+    """Yield a stack for each chained or grouped exception, with the innermost frame first."""
     told: list[dict[str, Any]] = []
     for link in (failure, *failure.chain, *failure.members):
         if link.frames:
             frames = [{"location": _at(frame, root)} for frame in _shown(link.frames)[::-1]]
             said = f"{link.type}: {link.message}" if link.message else link.type
             stack = {"message": {"text": _text(said)}, "frames": frames}
-            if stack not in told:  # the schema wants each once
+            if stack not in told:  # the schema requires unique stacks
                 told.append(stack)
                 yield stack
 
 
 def _flow(failure: Failure, root: pathlib.Path) -> list[dict[str, Any]]:
-    """The way from the check to the failure, as steps that are named."""
+    """Return the calls from the check to the failure as the steps of a SARIF code flow."""
     steps = []
     for frame in _shown(failure.frames):
         place = _at(frame, root)
@@ -236,7 +246,7 @@ def _at(frame: Frame, root: pathlib.Path) -> dict[str, Any]:
 
 
 def _at_input(entry: Entry, at: int) -> dict[str, Any]:
-    """GitHub wants a place for everything; a death without a stack has only its input."""
+    """Return the input file as the location of a crash without a stack; GitHub requires one."""
     region = {"startLine": 1}
     return {"physicalLocation": {"artifactLocation": _input_location(entry, at), "region": region}}
 
@@ -260,15 +270,15 @@ def _artifact(entry: Entry) -> dict[str, Any]:
 
 
 def _text(text: str) -> str:
-    """Text without what could harm a terminal or a page, of a length that can be read."""
-    shown = safe(mask(text), keep="\n").replace("](", "] (")  # or it is a link
+    """Return the text masked, escaped for terminals and web pages, and cut to `MAX_TEXT`."""
+    shown = safe(mask(text), keep="\n").replace("](", "] (")  # prevents Markdown links
     return shown if len(shown) <= MAX_TEXT else f"{shown[: MAX_TEXT - 1]}…"
 
 
 def _quoted(path: str) -> str:
     try:
         data = path.encode("utf-8", "surrogateescape")
-    except UnicodeEncodeError:  # half a letter, as only a damaged name has it
+    except UnicodeEncodeError:  # a lone surrogate in a damaged name
         data = path.encode("utf-8", "backslashreplace")
     return urllib.parse.quote(data, safe="/._-~")
 
@@ -282,5 +292,5 @@ def _uri(text: str) -> str:
 def _moment(time_s: float) -> str:
     try:
         return f"{datetime.datetime.fromtimestamp(time_s, datetime.UTC):%Y-%m-%dT%H:%M:%SZ}"
-    except (ValueError, OverflowError, OSError):  # a clock may be anything
+    except (ValueError, OverflowError, OSError):  # the stored time may be out of range
         return ""

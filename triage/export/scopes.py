@@ -1,4 +1,4 @@
-"""Which global names a piece of Python reads, and which names it binds where it stands."""
+"""Finds the global names that Python code reads, and the names that it binds."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import collections
 from collections.abc import Iterable, Iterator
 
 Read = tuple[str, str | None]
-"""A global name, and the attribute that is read of it; None: it is used as it is."""
+"""A global name and the attribute that is read from it, or None if the name is used directly."""
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Definition = Function | ast.ClassDef
 _Importing = ast.Import | ast.ImportFrom
@@ -16,20 +16,22 @@ _LEAVES = frozenset(
     for kind in (ast.expr_context, ast.boolop, ast.operator, ast.unaryop, ast.cmpop)
     for leaf in kind.__subclasses__()
 ) | {ast.Constant}
-"""Nodes without a name in them."""
+"""The types of AST nodes that cannot contain a name."""
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
 
 def reads(node: ast.AST) -> frozenset[Read]:
-    """Every name in `node` that no function around it binds. Rather too many than too few: names
-    that a class body binds count as well."""
+    """Return every name in `node` that no enclosing function binds.
+
+    The result errs on the side of too many: it includes names that a class body binds.
+    """
     found: set[Read] = set()
     _read(node, frozenset(), found)
     return frozenset(found)
 
 
 def binds(nodes: Iterable[ast.AST]) -> frozenset[str]:
-    """The names that these statements bind in their own scope."""
+    """Return the names that these statements bind in their own scope."""
     bound: set[str] = set()
     for node in nodes:
         _bind(node, bound)
@@ -37,13 +39,15 @@ def binds(nodes: Iterable[ast.AST]) -> frozenset[str]:
 
 
 def bound_by(name: ast.alias) -> str:
-    """What `import NAME` calls the thing."""
+    """Return the name that an `import` clause binds."""
     return name.asname or name.name.partition(".")[0]
 
 
 def statements(node: ast.AST) -> Iterator[ast.AST]:
-    """The node and all that holds statements or is one below it, in the order of `ast.walk`, which
-    takes ten times as long as it looks at each expression."""
+    """Yield the node and all statements and clauses below it, in the order of `ast.walk`.
+
+    `ast.walk` itself takes ten times as long, because it visits every expression.
+    """
     waiting = collections.deque([node])
     while waiting:
         one = waiting.popleft()
@@ -55,7 +59,7 @@ def statements(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _children(node: ast.AST) -> Iterator[ast.AST]:
-    """Nodes right below one that can hold a name; `ast.iter_child_nodes` takes twice as long."""
+    """Yield the child nodes that can contain a name; `ast.iter_child_nodes` is half as fast."""
     for name in node._fields:
         value: object = getattr(node, name, None)
         if isinstance(value, list):
@@ -116,7 +120,7 @@ def _parameters(arguments: ast.arguments) -> frozenset[str]:
 
 
 def _type_parameters(node: ast.AST) -> frozenset[str]:
-    """`T` of `def f[T]()`, from CPython 3.12 on."""
+    """Return the type parameters, such as `T` in `def f[T]()` (CPython 3.12 and later)."""
     return frozenset(item.name for item in getattr(node, "type_params", ()))
 
 
@@ -127,12 +131,12 @@ def _bind(node: ast.AST, bound: set[str]) -> None:
     elif isinstance(node, _Comprehension):
         _bind_around(node, bound)
     elif isinstance(node, _Definition):
-        bound.add(node.name)  # what is in it has a scope of its own
+        bound.add(node.name)  # its body is a separate scope
     elif isinstance(node, _Importing):
         bound.update(bound_by(name) for name in node.names)
     elif not isinstance(node, ast.Lambda):
         if not isinstance(node, ast.expr):
-            # `name` of an except clause or a pattern, `rest` of a pattern of mappings
+            # An except clause or a pattern binds `name`; a mapping pattern binds `rest`.
             named = (getattr(node, "name", None), getattr(node, "rest", None))
             bound.update(item for item in named if isinstance(item, str))
         for child in _children(node):
@@ -140,7 +144,7 @@ def _bind(node: ast.AST, bound: set[str]) -> None:
 
 
 def _bind_around(node: _Comprehension, bound: set[str]) -> None:
-    """Only `:=` binds outside of a comprehension."""
+    """Add the names that a comprehension binds in the enclosing scope, by `:=`."""
     for item in ast.walk(node):
         if isinstance(item, ast.NamedExpr):
             bound.add(item.target.id)

@@ -1,7 +1,7 @@
-"""A crash as one test file, which needs the subject and pytest, and nothing of the farm.
+"""Exports a crash as one test file that needs the subject and pytest, but not fuzzfarm.
 
-The test fails as long as the bug is there and passes once it is fixed. What the check and the
-adapter need of the farm's and the user's code is in the file.
+The test fails until the bug is fixed. The file contains the code of fuzzfarm and of the user's
+target that the check and the adapter depend on.
 """
 
 from __future__ import annotations
@@ -39,12 +39,12 @@ _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
-"""What the importer of embedded modules needs."""
+"""The modules that the importer in `embedded.py.txt` needs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Case:
-    """A crash, and what its target says of the check and the subject that it failed on."""
+    """A crash, with the definitions of the check and the subject that it failed on."""
 
     crash: Crash
     pattern: Pattern
@@ -58,17 +58,15 @@ class _Case:
 
     @property
     def is_row(self) -> bool:
-        """Whether the crash needs earlier inputs."""
+        """Whether the crash occurs only after earlier inputs in the same process."""
         return len(input_sequences.split(self.crash.data)) > 1
 
 
 def pytest_file(crash: Crash, registry: Registry, library: Library | None = None) -> str:
-    """The source of a test file for `crash`, whose target is in `registry`.
+    """Return the source of a test file for `crash`, whose target is in `registry`.
 
-    Files that are made with the same `library` share the work on what their tests have in common.
-
-    FarmError when its target, check or subject is not there any more, or when their code cannot
-    be copied into one file.
+    Calls with the same `library` share the analysis of common code. Raise FarmError if the target,
+    check or subject does not exist, or if their code cannot be copied into one file.
     """
     if crash.kind == "leak":
         raise FarmError(
@@ -90,7 +88,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     modules += isolated.AWAITED_MODULES if awaits else []
     reserved = frozenset({*constants, *modules, *isolated.NAMES, *isolated.AWAITED_NAMES * awaits})
     metered = any(module.name == _METER for module in closure.modules)
-    # The meter tells modules by their names, so they have to stay modules.
+    # The resource meter identifies code by module name, so the modules must stay separate.
     plain = None if metered else layout.flat(closure, reserved)
     others = _others(case, closure)
     modules += ["pytest"] if others else []
@@ -112,13 +110,13 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     last_part = ['if __name__ == "__main__":\n    main()'] if isolated.is_wanted(crash) else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
-    if (shown := mask(source)) != source:  # the copied code spells out a secret
+    if (shown := mask(source)) != source:  # the copied code contains a secret
         _require_python(crash, shown, shown)
     return printable.python(shown)
 
 
 def file_name(crash: Crash) -> str:
-    """What its test file is called: pytest finds it by that."""
+    """Return a name for the crash's test file that pytest collects."""
     return f"test_{crash.id.replace('-', '_')}.py"
 
 
@@ -157,8 +155,10 @@ def _case(crash: Crash, registry: Registry) -> _Case:
 
 
 def _roots(case: _Case) -> tuple[str, ...]:
-    """What is copied: the farm and the package that holds the target, but for the subject's own
-    modules when they live elsewhere in that package."""
+    """Return the packages whose code is copied: fuzzfarm, and the target's top-level package.
+
+    If the subject's modules are elsewhere in that package, only the target's own module is copied.
+    """
     module = case.found.module
     top = module.partition(".")[0]
     outside = [name for name in case.subject.instrument if not below(name, module) and top != FARM]
@@ -167,7 +167,7 @@ def _roots(case: _Case) -> tuple[str, ...]:
 
 
 def _start(reference: str) -> tuple[str, str]:
-    """The module of a reference, and the name in it that all begins with."""
+    """Return the module and the first name of a `module:name.attribute` reference."""
     module, _, path = reference.partition(":")
     return module, path.partition(".")[0]
 
@@ -187,7 +187,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
 
 
 def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
-    """Imports of a check and an adapter that are not copied."""
+    """Yield the imports of the check and the adapter, if their code is not copied."""
     for reference in (case.check.check, case.subject.adapter):
         module, name = _start(reference)
         if not closure.embeds(module):
@@ -195,7 +195,7 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
 
 
 def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
-    """How the test reaches the check and the subject."""
+    """Return the source fragments with which the test calls the adapter and the check."""
     references = (case.check.check, case.subject.adapter)
     check, adapter = (reference.partition(":")[2] for reference in references)
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
@@ -209,7 +209,7 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
 
 
 def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
-    """The test function; it is skipped where a package to compare with is missing."""
+    """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
     if isolated.is_wanted(case.crash):
         test, *rest = isolated.source(case.crash.kind, case.check, calls)
@@ -275,7 +275,7 @@ def _promise(case: _Case, closure: Closure) -> str:
 
 
 def _needed(case: _Case, closure: Closure) -> list[str]:
-    """Requirements of the environment in which it failed."""
+    """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
     needed = ["pytest", *_others(case, closure).values()]
     if subject.package is not None:
@@ -284,10 +284,10 @@ def _needed(case: _Case, closure: Closure) -> list[str]:
 
 
 def _others(case: _Case, closure: Closure) -> dict[str, str]:
-    """Packages beside the subject's that the code imports: module → requirement.
+    """Return the requirement for each third-party module, other than the subject, that is imported.
 
-    None for a crash of a pinned version: the environment made for it had only what the subject
-    requires.
+    The result is empty if the crash occurred in a separate pinned environment, because that
+    environment contained only the subject's requirements.
     """
     subject, with_ = case.subject, case.crash.example.requirements
     if subject.package is not None and (
@@ -302,7 +302,7 @@ def _others(case: _Case, closure: Closure) -> dict[str, str]:
     listed = [subject.package or "", *subject.requires]
     known = {_canonical(re.split(r"[^\w.-]", text, maxsplit=1)[0]) for text in listed}
     others: dict[str, str] = {}
-    for top in sorted(tops & providers.keys()):  # what is not here was not needed
+    for top in sorted(tops & providers.keys()):  # a module that is not installed was not needed
         package = providers[top][0]
         if _canonical(package) not in known:
             others[top] = f"{package}=={_version(package, tuple(sys.path))}"
@@ -311,7 +311,7 @@ def _others(case: _Case, closure: Closure) -> dict[str, str]:
 
 @functools.cache
 def _providers(_path: tuple[str, ...]) -> Mapping[str, list[str]]:
-    """Top-level module → distributions that have it; every one installed is read for it."""
+    """Return the distributions that provide each top-level module. This scans all of them."""
     return importlib.metadata.packages_distributions()
 
 
@@ -341,8 +341,10 @@ def _joined(parts: list[str]) -> str:
 
 
 def _require_python(crash: Crash, source: str, *parts: str) -> None:
-    """FarmError unless the file `source` compiles. It does when its `parts` do, and what they share
-    with other files is compiled once."""
+    """Raise FarmError unless `source` compiles.
+
+    The `parts` of the file are compiled first, and cached, because other test files share them.
+    """
     if all(map(_compiles, parts)):
         return
     try:

@@ -1,4 +1,5 @@
-"""A module's source as its top-level statements, each with what it binds, reads and imports."""
+"""Splits a module into top-level statements, each with the names that it binds, reads and
+imports."""
 
 from __future__ import annotations
 
@@ -16,15 +17,18 @@ _HARMLESS = frozenset(
     | {"overload", "override", "property", "runtime_checkable", "staticmethod", "total_ordering"}
     | {"typing", "unique", "wraps"}
 )
-"""Decorators that do nothing but return what they decorate; any other may register it."""
+"""Decorators without side effects.
+
+Any other decorator may register the object that it decorates.
+"""
 _STANDARD = sys.stdlib_module_names | {"__future__"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Import:
-    """One imported thing: `attribute` of `module` (`*`: all), or the module itself (None).
+    """One imported name: `attribute` of `module`, or the module itself if `attribute` is None.
 
-    `name` is what it is called here, `renamed` whether that took an `as`.
+    `name` is the local name, and `renamed` is true if the import uses `as`.
     """
 
     module: str
@@ -34,7 +38,7 @@ class Import:
 
     @property
     def statement(self) -> str:
-        """The import of only this."""
+        """The statement that imports only this name."""
         if self.attribute is None:
             return f"import {self.module}" + (f" as {self.name}" if self.renamed else "")
         renamed = f" as {self.name}" if self.renamed else ""
@@ -43,33 +47,33 @@ class Import:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Inner:
-    """An import statement inside of a function: what it imports, and its lines in the piece."""
+    """A nested import statement, with its first and last line within the piece."""
 
     imports: tuple[Import, ...]
     first: int
     last: int
     alone: bool
-    """Whether it is all that its block holds."""
+    """Whether the import is the only statement of its block."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Piece:
-    """One top-level statement, the comments above it included."""
+    """One top-level statement, including the comments above it."""
 
     text: str
     binds: frozenset[str]
     reads: frozenset[Read]
     imported: Import | None = None
-    """Set when the statement imports; one that imports several things makes several pieces."""
+    """The import, if the statement is one. An import of several names becomes several pieces."""
     inner: tuple[Inner, ...] = ()
     named: tuple[str, ...] = ()
-    """Modules that `import_module("…")` names."""
+    """The modules that the statement loads with `import_module("…")`."""
     effect: bool = False
-    """Whether it does something when the module is imported, beside binding names."""
+    """Whether the statement has an import-time side effect other than binding names."""
     definition: bool = False
-    """A function or class, with two lines of air around it."""
+    """Whether the statement defines a function or class, which gets two empty lines around it."""
     gap: bool = False
-    """An empty line is above it."""
+    """Whether an empty line precedes the statement."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -84,7 +88,7 @@ class Module:
 
 
 def parse(name: str, source: str, package: bool) -> Module:
-    """The module `name`; SyntaxError when the source is none."""
+    """Split the source of the module `name` into pieces; raise SyntaxError if it is invalid."""
     tree = ast.parse(source)
     lines = source.splitlines()
     future: set[str] = set()
@@ -165,7 +169,10 @@ def _named(node: ast.stmt) -> Iterator[str]:
 
 
 def _is_idle(node: ast.stmt) -> bool:
-    """Whether nothing in it is ever run by a test: docstrings, `if TYPE_CHECKING`, a main block."""
+    """Return whether a test never needs the statement.
+
+    That holds for docstrings, `if TYPE_CHECKING` and a `__main__` block.
+    """
     match node:
         case ast.Expr(value=ast.Constant()) | ast.Pass():
             return True
@@ -177,7 +184,7 @@ def _is_idle(node: ast.stmt) -> bool:
 
 
 def _explains(node: ast.stmt, next_one: ast.stmt) -> bool:
-    """Whether the next statement is the text that documents this assignment."""
+    """Return whether the next statement is the docstring of this assignment."""
     return isinstance(node, ast.Assign | ast.AnnAssign) and (
         isinstance(next_one, ast.Expr)
         and isinstance(next_one.value, ast.Constant)
@@ -203,5 +210,5 @@ def _root(node: ast.expr) -> str:
 
 
 def is_standard(module: str) -> bool:
-    """Whether every Python has it."""
+    """Return whether the module belongs to the standard library."""
     return module.partition(".")[0] in _STANDARD

@@ -1,1 +1,1 @@
-"""Crashes as GitHub issues: what to do is decided by pure functions, done by a thin edge."""
+"""Files crashes as GitHub issues. Pure functions plan the actions, and a thin client runs them."""

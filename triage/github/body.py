@@ -1,7 +1,7 @@
-"""What an issue says: title, labels, body and comments, from a crash; nothing in it is believed.
+"""Builds the title, labels, body and comments of an issue. All text from a crash is untrusted.
 
-GitHub takes 65,536 characters. Sections that do not fit are left out, the last ones first, and the
-body says so; of a long input it shows the head, its sha256 and where all of it is.
+GitHub accepts 65,536 characters. Sections that do not fit are dropped from the end, with a note. A
+long input is represented by its beginning, its sha256 and the path of its file.
 """
 
 from __future__ import annotations
@@ -21,16 +21,18 @@ from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
 
 MAX_TITLE = 120
 MAX_BODY = 60_000
-"""Bytes of UTF-8, which are never fewer than characters: some of GitHub's 65,536 are left to
-people, and to the marks that are added later."""
+"""The maximum size of a body in UTF-8 bytes, which is never less than its length in characters.
+
+The rest of GitHub's limit is left for manual edits and for markers that are added later.
+"""
 MAX_LABEL = 50
 MAX_BASE64_BYTES = 12 * 1024
-"""An input up to this size is in the issue as a whole."""
+"""The size up to which the issue contains the whole input."""
 MAX_STACK = 10_000
-"""Characters of a stack: the first and the last ones of a longer one."""
+"""The most characters of a stack. A longer stack loses its middle."""
 MAX_TEST = 48_000
 MAX_ECHO_BYTES = 512
-"""An input up to this size is made by a command that can be pasted."""
+"""The size up to which the issue has a shell command that recreates the input."""
 MAX_FACT = 300
 MAX_LISTED = 20
 
@@ -40,10 +42,10 @@ DESCRIPTIONS = {LABEL: "found by fuzzfarm; kept up to date by it"}
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Told:
-    """What the issue says beside the crash itself.
+    """The content of an issue that comes from the crash's target rather than from the crash.
 
-    `invariants` are summaries of the checks that failed, by name; `test` is a stand-alone pytest
-    file, or empty with `no_test` saying why.
+    `invariants` holds the name and summary of each failed check. `test` is a stand-alone pytest
+    file. If `test` is empty, `no_test` gives the reason.
     """
 
     invariants: tuple[tuple[str, str], ...] = ()
@@ -52,17 +54,17 @@ class Told:
 
 
 def title(crash: Crash) -> str:
-    """One line of at most 120 characters."""
+    """Return the issue's title: one line of at most 120 characters."""
     return heading(crash.title, MAX_TITLE) or crash.id
 
 
 def labels(crash: Crash) -> tuple[str, ...]:
-    """The farm's label, the target's and the kind's."""
+    """Return the labels: `fuzz-crash`, one for the target and one for the kind of crash."""
     return (LABEL, f"fuzz: {crash.target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
 
 
 def issue(crash: Crash, told: Told) -> str:
-    """The body of a new issue."""
+    """Return the body of a new issue."""
     marked = [
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
@@ -71,7 +73,7 @@ def issue(crash: Crash, told: Told) -> str:
 
 
 def report(crash: Crash, told: Told) -> list[str]:
-    """Sections of Markdown, most needed first."""
+    """Return the Markdown sections of a report, the most important first."""
     example = crash.example
     return [
         _what_failed(crash, told),
@@ -88,7 +90,7 @@ def report(crash: Crash, told: Told) -> list[str]:
 
 
 def sightings(crash: Crash, total: Tally) -> str:
-    """The one comment that is edited when the crash was seen again."""
+    """Return the comment that counts occurrences. It is edited whenever the crash recurs."""
     first_s = min((seen.first_s for seen in total.seen), default=crash.first_s)
     last_s = max((seen.last_s for seen in total.seen), default=crash.last_s)
     runs = _many(len(total.runs), "run") + (" and older ones" if total.older else "")
@@ -108,17 +110,17 @@ def sightings(crash: Crash, total: Tally) -> str:
 
 
 def uncounted() -> str:
-    """What is left of a second comment of the kind."""
+    """Return the text that replaces a redundant occurrence comment."""
     return "Counted in the comment above."
 
 
 def said_above() -> str:
-    """What is left of a comment that two machines wrote at the same moment."""
+    """Return the text that replaces a comment that another machine posted at the same time."""
     return "Said above."
 
 
 def closed(crash: Crash, passed: Trial) -> str:
-    """Said when the issue is closed."""
+    """Return the comment for closing the issue."""
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
     mark = markers.step("closed", crash.id, _version(passed))
@@ -129,7 +131,7 @@ def closed(crash: Crash, passed: Trial) -> str:
 
 
 def reopened(crash: Crash, failed: Trial) -> str:
-    """Said when the issue is opened again."""
+    """Return the comment for reopening the issue."""
     mark = markers.step("reopened", crash.id, _version(failed))
     return (
         f"It is back: the input failed in {failed.failed} of {failed.tries} clean replays of "
@@ -138,7 +140,10 @@ def reopened(crash: Crash, failed: Trial) -> str:
 
 
 def private(crash: Crash, told: Told, reason: str) -> str:
-    """A report for a file, where nothing has to be short; `reason` says why it is no issue."""
+    """Return the report for a private file, without a size limit.
+
+    `reason` states why the crash is not filed in public.
+    """
     head = f"# {title(crash)}\n\nNot filed in public: {reason}."
     return "\n\n".join([head, *report(crash, told)]) + "\n"
 
@@ -194,7 +199,7 @@ def _reliability(crash: Crash) -> str:
 
 
 def _replay(crash: Crash) -> str:
-    """Commands for those who have the home that found it, and for those who have not."""
+    """Return replay commands, both for readers who have the stored crash and for others."""
     example, lines = crash.example, [crash.replay]
     if example.size_bytes <= MAX_ECHO_BYTES and not example.has_secret:
         pins = "".join(f" --with {shlex.quote(pin)}" for pin in example.requirements)

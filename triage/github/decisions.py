@@ -1,4 +1,4 @@
-"""What to do on GitHub about each crash: a pure function of crashes, issues and the time."""
+"""Plans the GitHub actions for each crash, as a pure function of crashes, issues and the time."""
 
 from __future__ import annotations
 
@@ -15,13 +15,15 @@ from fuzzfarm.triage.github.threads import Comment, Thread, View, ids, place
 
 DAY_S = 24 * 3600.0
 SEVERITY = ("death", "memory", "leak", "hang", "oracle", "exception")
-"""Kinds of crashes, worst first: under the cap these are filed first, of one kind the oldest."""
+"""The kinds of crashes in the order of filing, the most severe first."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Candidate:
-    """A crash to file. `leave` says why it must not be touched at all, `hold` why it gets no new
-    issue (one that is there is kept up to date), `private` why nothing of it may be said in public.
+    """A crash that may be filed. Each nonempty text field is the reason for a restriction.
+
+    With `leave`, the crash is skipped entirely. With `hold`, it gets no new issue, but an existing
+    issue is updated. With `private`, nothing about it may be published.
     """
 
     crash: Crash
@@ -32,7 +34,8 @@ class Candidate:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Rules:
-    """What the user chose: new issues per 24 hours, clean replays before an issue is closed."""
+    """The current time, the most new issues in 24 hours, and the passing replays needed to
+    close."""
 
     now_s: float
     cap: int = 10
@@ -48,7 +51,7 @@ class Create:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Adopt:
-    """Add the crash's mark to an issue that is known by an older id only."""
+    """Add the crash's marker to an issue that was filed under an older crash ID."""
 
     crash: Crash
     thread: Thread
@@ -56,9 +59,9 @@ class Adopt:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Update:
-    """Say `total` in the comment that counts; `comment` is edited, or a new one is written.
+    """Write `total` into the occurrence comment: edit `comment`, or post one if it is None.
 
-    `extra` are others of the kind, made in a race, that shall count no more.
+    `extra` holds redundant occurrence comments from a race, whose text is replaced.
     """
 
     crash: Crash
@@ -70,7 +73,7 @@ class Update:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Close:
-    """Close as fixed, then say so. What is closed already lacks the word only."""
+    """Close the issue as fixed and comment on it. An already closed issue only gets the comment."""
 
     crash: Crash
     thread: Thread
@@ -79,7 +82,10 @@ class Close:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reopen:
-    """Open again, then say in which version it failed. What is open already lacks the word only."""
+    """Reopen the issue and comment with the failing version.
+
+    An open issue only gets the comment.
+    """
 
     crash: Crash
     thread: Thread
@@ -88,7 +94,7 @@ class Reopen:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Heal:
-    """Close an issue that lost a race, as a duplicate of #`keeper`; it owns no crash any more."""
+    """Close an issue that was filed twice as a duplicate of issue `keeper`, and unmark it."""
 
     crash: Crash
     thread: Thread
@@ -97,7 +103,7 @@ class Heal:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Private:
-    """Write a report into the home in place of an issue."""
+    """Write a report into the state directory instead of filing an issue."""
 
     crash: Crash
     reason: str
@@ -105,7 +111,7 @@ class Private:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Skip:
-    """Do nothing. `thread` is the crash's issue, if there is one; `tomorrow`: only for today."""
+    """Do nothing. `thread` is the crash's issue, if any; `tomorrow` means only postponed."""
 
     crash: Crash
     reason: str
@@ -117,9 +123,9 @@ Action = Create | Adopt | Update | Close | Reopen | Heal | Private | Skip
 
 
 def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Action]:
-    """Actions that are to be done, new issues last and at most `rules.cap` in 24 hours.
+    """Return the actions to run. New issues come last, at most `rules.cap` in 24 hours.
 
-    Whatever `unread` names must be in the view; see `threads.place`.
+    The view must already hold every issue that `threads.place` reports as `unread`.
     """
     changes: list[Action] = []
     new: list[Create] = []
@@ -131,7 +137,7 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
                 new.append(action)
                 continue
             changes.append(action)
-            # What it owns, or gives up, is so for all that follow.
+            # Later decisions must see the markers that this action adds or removes.
             match action:
                 case Adopt(crash=crash, thread=thread):
                     view = view.having(adopted(crash, view.threads[thread.number]))
@@ -152,20 +158,20 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
 
 
 def urgency(crash: Crash) -> tuple[int, float, str]:
-    """Sorts what is filed first to the front."""
+    """Return the sort key for filing: the most severe kind first, then the oldest crash."""
     kind = SEVERITY.index(crash.kind) if crash.kind in SEVERITY else len(SEVERITY)
     return (kind, crash.first_s, crash.id)
 
 
 def filed_today(view: View, now_s: float) -> int:
-    """Our issues that were created within the last 24 hours."""
+    """Return the number of fuzzfarm's issues that were created in the last 24 hours."""
     return sum(
         thread.is_ours and thread.created_s > now_s - DAY_S for thread in view.threads.values()
     )
 
 
 def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]:
-    """What to do about one crash, in order; the cap is not looked at."""
+    """Return the actions for one crash, in order, without regard to the daily cap."""
     crash = candidate.crash
     if candidate.leave:
         return (Skip(crash, candidate.leave),)
@@ -196,15 +202,15 @@ def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]
 
 
 def adopted(crash: Crash, thread: Thread) -> Thread:
-    """The issue with the mark of the crash."""
+    """Return the issue with the crash's marker added to its body."""
     text = f"{thread.body.rstrip()}\n\n{markers.owner(crash.id)}\n"
     return dataclasses.replace(thread, body=text)
 
 
 def news(crash: Crash, thread: Thread, view: View) -> Update | None:
-    """An update, unless the issue and its comments say already all that this home knows.
+    """Return an update, or None if the issue already has all the data that is stored locally.
 
-    Each account has one comment that counts, and edits no other one: it may not be allowed to.
+    Each account has its own occurrence comment, because it may lack permission to edit others.
     """
     names = sorted(ids(crash))
     counting = [
@@ -219,7 +225,7 @@ def news(crash: Crash, thread: Thread, view: View) -> Update | None:
         known = occurrences.joined(known, _told(comment.body, names))
     mine = occurrences.of(crash)
     total = occurrences.joined(known, mine)
-    # What an account that nothing is known of said is not repeated, but neither is it believed.
+    # Data from an untrusted account is not merged in, but it is not repeated either.
     others = [_told(comment.body, names) for comment in counting if comment not in believed]
     is_said = any(not one.older and occurrences.joined(one, mine) == one for one in others)
     if (total == known or is_said) and len(own) < 2:
@@ -228,7 +234,7 @@ def news(crash: Crash, thread: Thread, view: View) -> Update | None:
 
 
 def _told(text: str, names: Iterable[str]) -> Tally:
-    """What an issue or a comment says of a crash, by any of its ids."""
+    """Return the occurrences that an issue body or a comment records under any of these IDs."""
     told = Tally()
     for name in names:
         told = occurrences.joined(told, occurrences.from_record(markers.read_facts(text, name)))
@@ -236,16 +242,16 @@ def _told(text: str, names: Iterable[str]) -> Tally:
 
 
 def _life(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
-    """Close what is fixed, reopen what came back."""
+    """Return the action that closes a fixed crash's issue or reopens a regressed one, if any."""
     last = last_step(crash, view.trusted(thread))
     passed, failed = _passed(crash, rules), _failed(crash, thread, last)
-    # An account that nothing is known of may have done and said it: then no word is missing.
+    # An untrusted account may already have posted the comment, which is then not repeated.
     said = last_step(crash, thread.comments or ())
     is_said = said is not None and said.what == ("reopened" if thread.is_open else "closed")
     if passed and (last is None or last.what != "closed"):
         return () if is_said and not thread.is_open else (Close(crash, thread, passed),)
     if passed and last and thread.is_open and last.version != (passed.version or ""):
-        return (Close(crash, thread, passed),)  # a person reopened it: a newer version may close it
+        return (Close(crash, thread, passed),)  # someone reopened it; a newer version closes it
     came_back = last is not None and last.what == "closed"
     if failed and (came_back or not thread.is_open or thread.reason == "reopened"):
         return () if is_said and thread.is_open else (Reopen(crash, thread, failed),)
@@ -253,7 +259,7 @@ def _life(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Actio
 
 
 def last_step(crash: Crash, comments: Iterable[Comment]) -> markers.Step | None:
-    """What the comments, oldest first, say last of closing or reopening the crash's issue."""
+    """Return the last closing or reopening of the crash's issue that the comments record."""
     names = ids(crash)
     steps = [markers.read_step(comment.body) for comment in comments]
     ours = [step for step in steps if step is not None and step.crash in names]
@@ -261,7 +267,7 @@ def last_step(crash: Crash, comments: Iterable[Comment]) -> markers.Step | None:
 
 
 def _passed(crash: Crash, rules: Rules) -> Trial | None:
-    """The trial that shows that it is fixed, once there were enough replays."""
+    """Return the verification that shows the fix, or None if it has too few replays."""
     if crash.state != "fixed":
         return None
     passed = max((one for one in crash.trials.values() if not one.failed), key=_order)
@@ -269,10 +275,10 @@ def _passed(crash: Crash, rules: Rules) -> Trial | None:
 
 
 def _failed(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | None:
-    """The trial that shows that it came back after the issue was closed.
+    """Return the verification that shows a regression after the issue was closed, or None.
 
-    Either this home saw it fixed and failing again, or we closed it (another home knew why) and it
-    fails in a newer version than the fixed one.
+    Either the local state directory saw the crash fixed and then failing, or another machine closed
+    the issue and the crash fails in a newer version than the fixed one.
     """
     failing = [one for one in crash.trials.values() if one.failed]
     if not failing:
@@ -281,7 +287,7 @@ def _failed(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | 
     if thread.closed_s is not None and failed.time_s <= thread.closed_s:
         return None
     if last is not None and last.what == "reopened":
-        # Closed again since: by a person, who knows of this version.
+        # Someone closed it by hand after the reopening, knowing that this version fails.
         return failed if crash.state == "regressed" and failed.version != last.version else None
     if crash.state == "regressed":
         return failed
@@ -292,7 +298,7 @@ def _failed(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | 
 
 
 def _quiet(crash: Crash, thread: Thread, rules: Rules) -> str:
-    """Why nothing is to be done."""
+    """Return the reason why an existing issue needs no action."""
     if crash.state == "fixed" and thread.is_open:
         passed = [one for one in crash.trials.values() if not one.failed]
         tries = max(passed, key=_order).tries

@@ -1,7 +1,7 @@
-"""Does on GitHub what was decided, one crash at a time, looking again before and after it creates.
+"""Runs the planned actions on GitHub, one crash at a time.
 
-Whatever stops it (a limit, a time-out, a kill), nothing is half-filed: what is missing is found
-missing by the next run, and what is there is found there.
+Issues are looked up again before and after one is created. After a rate limit, a timeout or a kill,
+the next run finds what exists and adds what is missing.
 """
 
 from __future__ import annotations
@@ -39,13 +39,15 @@ from fuzzfarm.triage.github.threads import LABEL, Thread, View, matching, place
 from fuzzfarm.triage.github.tracker import Tracker
 
 MAX_ROUNDS = 3
-"""How often a comment is written again that another machine wrote over."""
+"""The most attempts to write a comment that another machine keeps overwriting."""
 
 
 @dataclasses.dataclass(slots=True)
 class Filing:
-    """The crashes of one home going to one repository. `told` says more of a crash, `hide` takes
-    the token out of a text."""
+    """The filing of one state directory's crashes in one repository.
+
+    `told` returns a crash's check summaries and test, and `hide` removes the token from a text.
+    """
 
     tracker: Tracker
     home: Home
@@ -54,10 +56,10 @@ class Filing:
     hide: Callable[[str], str]
     view: View
     listed: int = 0
-    """Number up to which all issues are in the view."""
+    """The issue number up to which the view is complete."""
 
     def planned(self, candidates: Iterable[Candidate]) -> list[Action]:
-        """What is to be done, once all issues that matter were read."""
+        """Read all relevant issues, and return the planned actions."""
         self._look(self.tracker.labelled())
         candidates = list(candidates)
         for candidate in candidates:
@@ -65,7 +67,10 @@ class Filing:
         return plan(candidates, self.view, self.rules)
 
     def done(self, actions: Iterable[Action]) -> Iterator[Done]:
-        """Does it; what one crash's content makes fail does not stop the others."""
+        """Run the actions and yield their results.
+
+        A rejection of one crash does not stop others.
+        """
         for action in actions:
             try:
                 yield from self._do(action)
@@ -75,7 +80,7 @@ class Filing:
                 yield Done("fail", action.crash, why=str(refused))
 
     def _read(self, candidate: Candidate) -> None:
-        """Reads what the place of a crash depends on."""
+        """Read the issues and comments that are needed to decide which issue a crash belongs to."""
         if candidate.leave or candidate.private:
             return
         while (number := place(candidate.crash, self.view).unread) is not None:
@@ -100,7 +105,7 @@ class Filing:
                 self._note(action.crash)
 
     def _change(self, action: Action) -> Done:
-        """Change an issue that is there; what was done."""
+        """Run an action on an existing issue, and return its result."""
         thread = getattr(action, "thread", None)
         thread = self.view.threads.get(thread.number, thread) if thread else None
         if thread is not None:
@@ -126,9 +131,9 @@ class Filing:
         return describe(action)
 
     def _update(self, action: Update, thread: Thread) -> Thread:
-        """Says what is new, and looks whether another machine wrote over it meanwhile."""
+        """Write the occurrence comment, and retry if another machine overwrote it."""
         crash = action.crash
-        thread = self._reread(thread)  # what was read may be minutes old
+        thread = self._reread(thread)  # the cached comments may be minutes old
         update = news(crash, thread, self.view)
         for _ in range(MAX_ROUNDS):
             if update is None:
@@ -149,7 +154,7 @@ class Filing:
         return thread
 
     def _say_step(self, crash: Crash, thread: Thread, text: str) -> Thread:
-        """Says that it was closed or reopened, unless another machine was faster."""
+        """Post the closing or reopening comment, unless another machine has already done so."""
         step = markers.read_step(text)
         thread = self._reread(thread)
         if last_step(crash, thread.comments or ()) == step:
@@ -170,13 +175,14 @@ class Filing:
         return thread if own.id == first else self.tracker.reword(thread, own, body.said_above())
 
     def _reread(self, thread: Thread) -> Thread:
-        """Thread with the comments of this moment."""
+        """Return the issue with freshly read comments, and update the view."""
         thread = dataclasses.replace(thread, comments=tuple(self.tracker.comments(thread.number)))
         self.view = self.view.having(thread)
         return thread
 
     def _create(self, crash: Crash) -> Iterator[Done]:
-        """A new issue, unless another machine was faster: before, or at the same moment."""
+        """Create an issue unless another machine has filed one, and resolve a simultaneous
+        filing."""
         candidate = Candidate(crash)
         found = self._found(crash)
         if found is not None:
@@ -196,22 +202,26 @@ class Filing:
         yield Done("create", crash, thread.number, thread.url, body.title(crash))
         self._found(crash)
         if len(matching(crash, self.view)) > 1:
-            # Everybody who sees the race heals it: one edit, the same whoever makes it. Which of
-            # them is ours is not even known after a time-out.
+            # Every machine that notices the race makes the same edit to resolve it. After a
+            # timeout, a machine does not even know which of the issues it created.
             yield from self._follow(candidate)
 
     def _found(self, crash: Crash) -> Thread | None:
-        """The crash's issue, if it was filed since we looked; updates the view."""
+        """Read the newest issues into the view, and return the crash's issue if there is one."""
         self._look(self.tracker.newer(self.listed))
         return next(iter(matching(crash, self.view)), None)
 
     def _look(self, threads: list[Thread]) -> None:
-        """Adds what was listed; what we filed ourselves must not hide what others filed before."""
+        """Add listed issues to the view.
+
+        Only listings advance `listed`, so that an issue created here cannot hide a lower-numbered
+        one from another machine.
+        """
         self.view = self.view.having(*threads)
         self.listed = max((self.listed, *(thread.number for thread in threads)))
 
     def _follow(self, candidate: Candidate) -> Iterator[Done]:
-        """Decide again, now that the issue is there."""
+        """Plan and run the actions for a crash whose issue has turned out to exist."""
         self._read(candidate)
         for action in decide(candidate, self.view, self.rules):
             if not isinstance(action, Create):
@@ -225,7 +235,7 @@ class Filing:
         return Done("private", crash, why=f"{said} {sensitive.path(self.home, crash)}")
 
     def _note(self, crash: Crash, thread: Thread | None = None) -> None:
-        """Notes the issue in the home, when that is news."""
+        """Record the issue with the stored crash, if its number or state has changed."""
         thread = thread or place(crash, self.view).thread
         known = crash.issues.get(self.view.repo)
         if thread is None or (
@@ -242,8 +252,10 @@ class Filing:
 
 
 def _is_about_one(refused: Refused, action: Action) -> bool:
-    """Whether the refusal is about one crash, and others may do better: its content, or its issue
-    was deleted or locked meanwhile."""
+    """Return whether GitHub's rejection concerns only this crash.
+
+    That is so if the content is invalid, or if the issue was deleted or locked.
+    """
     if refused.status == 422:
         return True
     locked = refused.status == 403 and "lock" in str(refused).lower()

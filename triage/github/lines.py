@@ -1,4 +1,4 @@
-"""What was done about a crash, or would be, as one line."""
+"""Describes a completed or planned filing action for one line of output."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fuzzfarm.triage.github.decisions import (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Done:
-    """One line of the result: `what` was (or would be) done about `crash`; `number` of the issue.
+    """One line of output: the action `what` for `crash`, and the `number` of its issue.
 
     `what` is create, adopt, update, close, reopen, heal, private, skip, postpone or fail.
     """
@@ -34,7 +34,7 @@ class Done:
 
 
 def describe(action: Action) -> Done:
-    """The line of an action, done or not."""
+    """Return the description of an action, whether it was run or only planned."""
     crash = action.crash
     if isinstance(action, Create):
         return Done("create", crash, why=body.title(crash))

@@ -1,4 +1,4 @@
-"""One `triage file` at a time per user, machine and repository, so that none races another."""
+"""A lock that allows one `triage file` at a time for each user, machine and repository."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 @contextlib.contextmanager
 def alone(name: str, wait_s: float) -> Iterator[None]:
-    """Hold the lock called `name`; MissingError when another has it for `wait_s` seconds."""
+    """Hold the lock `name`; raise MissingError if it is still taken after `wait_s` seconds."""
     path = folder() / f"{hashlib.sha256(name.encode()).hexdigest()[:16]}.lock"
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
     try:
@@ -31,8 +31,10 @@ def alone(name: str, wait_s: float) -> Iterator[None]:
 
 
 def folder() -> pathlib.Path:
-    """`$XDG_STATE_HOME/fuzzfarm`; where that cannot be written, one of this user's in the temporary
-    folder. FarmError when neither can be trusted."""
+    """Return the folder for lock files: `$XDG_STATE_HOME/fuzzfarm`, or else a temporary one.
+
+    Raise FarmError if neither is a folder that only this user can write to.
+    """
     state = os.environ.get("XDG_STATE_HOME") or "~/.local/state"
     temporary = pathlib.Path(tempfile.gettempdir()) / f"fuzzfarm-{os.getuid()}"
     tried = []
@@ -41,7 +43,7 @@ def folder() -> pathlib.Path:
             place.mkdir(mode=0o700, parents=True, exist_ok=True)
             found = place.lstat()
             usable = stat.S_ISDIR(found.st_mode) and os.access(place, os.W_OK)
-        except (OSError, RuntimeError) as error:  # RuntimeError: no home folder
+        except (OSError, RuntimeError) as error:  # RuntimeError: the user has no home directory
             tried.append(f"{place}: {error}")
             continue
         if usable and found.st_uid == os.getuid() and not found.st_mode & 0o022:

@@ -1,4 +1,4 @@
-"""Untrusted text in issues: nobody is notified by it, and it hides nothing."""
+"""Formats untrusted text for issues, so that it cannot notify users or contain hidden comments."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ _REFERENCE = re.compile(r"(?<![\w&])#(?=\d)|\b(?<=GH)-(?=\d)", re.IGNORECASE)
 
 
 def code(text: str) -> str:
-    """Code in one line, whatever blanks are in the text."""
+    """Return the text as inline code, with each run of whitespace collapsed to one space."""
     plain = " ".join(text.split())
     return markup.code(plain) if plain else "(nothing)"
 
 
 def heading(text: str, limit: int) -> str:
-    """A title of at most `limit` characters: one line of plain text, nobody is notified by it."""
+    """Return a one-line title of at most `limit` characters, with mentions and links disabled."""
     plain = safe(" ".join(text.split()))
     plain = _REFERENCE.sub(lambda found: f"{found[0]}{JOINER}", plain)
     plain = _MENTION.sub(f"@{JOINER}", plain)
@@ -28,5 +28,5 @@ def heading(text: str, limit: int) -> str:
 
 
 def details(summary: str, content: str) -> str:
-    """A section that opens on a click; `summary` must be our own words."""
+    """Return a collapsible section. `summary` is not escaped, so it must be trusted text."""
     return f"<details><summary>{summary}</summary>\n\n{content}\n\n</details>"

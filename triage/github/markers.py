@@ -1,7 +1,7 @@
-"""Hidden marks by which our issues and comments are known again: HTML comments, one a line.
+"""Hidden markers (one-line HTML comments) that identify fuzzfarm's issues and comments.
 
-`<!-- fuzzfarm crash-… -->` in an issue: it is the issue of that crash. The other marks say which of
-our comments is which. Text that others write cannot contain one: see `markdown`.
+`<!-- fuzzfarm crash-… -->` marks an issue as belonging to that crash. The other markers give the
+purpose of a comment or carry data. Text from a crash cannot contain a marker: see `markdown`.
 """
 
 from __future__ import annotations
@@ -21,50 +21,50 @@ _STEP = re.compile(rf'<!-- fuzzfarm (closed|reopened) ({_CRASH}) ("[^\n]*?") -->
 
 
 def owner(crash: str) -> str:
-    """Says that an issue is the one of this crash."""
+    """Return the marker that identifies an issue as belonging to this crash."""
     return f"<!-- fuzzfarm {crash} -->"
 
 
-@functools.lru_cache(1024)  # asked for each crash and issue, and bodies are long
+@functools.lru_cache(1024)  # called for each pair of crash and issue, and bodies are long
 def owners(body: str) -> frozenset[str]:
-    """The crashes whose issue this is, by its body."""
+    """Return the IDs of the crashes that an issue's body is marked with."""
     return frozenset(_OWNER.findall(body))
 
 
 def disowned(body: str, crash: str, number: int) -> str:
-    """The body of an issue that was found to be a duplicate of #`number`: it owns no crash."""
+    """Return the body rewritten as a duplicate of issue `number`, without its owner markers."""
     marked = _OWNER.sub(lambda found: f"<!-- fuzzfarm duplicate of #{number}: {found[1]} -->", body)
     note = f"Duplicate of #{number}: two machines filed {crash} at the same moment.\n\n"
     return f"{note}{marked}"
 
 
 def is_disowned(body: str) -> bool:
-    """Whether it was closed as a duplicate by us."""
+    """Return whether fuzzfarm closed the issue with this body as a duplicate."""
     return bool(_DUPLICATE.search(body))
 
 
 def sightings(crash: str) -> str:
-    """Says that a comment counts the sightings of this crash."""
+    """Return the marker of the comment that counts this crash's occurrences."""
     return f"<!-- fuzzfarm sightings {crash} -->"
 
 
 def counts(body: str, crash: str) -> bool:
-    """Whether this is the comment that counts the sightings of the crash."""
+    """Return whether this comment counts the crash's occurrences."""
     return crash in _SIGHTINGS.findall(body)
 
 
 def facts(crash: str, record: dict[str, Any]) -> str:
-    """What the next one who edits has to know; nothing in it can end the HTML comment."""
+    """Return a marker that carries `record` for later updates. The JSON cannot end the comment."""
     return f"<!-- fuzzfarm facts {crash} {_encoded(record)} -->"
 
 
 def read_facts(body: str, crash: str) -> dict[str, Any]:
-    """What `facts` said last of the crash; empty when there is nothing that can be read."""
+    """Return the record in the crash's last `facts` marker; empty if missing or unreadable."""
     for found in reversed(_FACTS.findall(body)):
         if found[0] == crash:
             try:
                 record = json.loads(found[1])
-            except (ValueError, RecursionError):  # a person edited it
+            except (ValueError, RecursionError):  # someone edited it
                 return {}
             return record if isinstance(record, dict) else {}
     return {}
@@ -72,7 +72,7 @@ def read_facts(body: str, crash: str) -> dict[str, Any]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Step:
-    """We said in a comment that we closed or reopened the issue, because of `version`."""
+    """A comment's record that fuzzfarm closed or reopened the issue because of `version`."""
 
     what: str
     crash: str
@@ -80,18 +80,18 @@ class Step:
 
 
 def step(what: str, crash: str, version: str) -> str:
-    """Says that a comment is the word before `closed` or `reopened`."""
+    """Return the marker of a comment about closing or reopening; `what` names which."""
     return f"<!-- fuzzfarm {what} {crash} {_encoded(version)} -->"
 
 
 def read_step(body: str) -> Step | None:
-    """The inverse of `step`."""
+    """Parse the `step` marker in a comment; return None if there is no valid one."""
     found = _STEP.search(body)
     if found is None:
         return None
     try:
         return Step(found[1], found[2], str(json.loads(found[3])))
-    except ValueError:  # a person edited it
+    except ValueError:  # someone edited it
         return None
 
 

@@ -1,8 +1,8 @@
-"""What an issue says about the sightings of its crash: facts that only grow.
+"""The occurrence counts that an issue records for its crash. Merging only ever adds data.
 
-Many machines edit the same comment, each knowing only its own runs. So the comment carries the
-facts themselves, and an edit is a union: whoever comes last loses nothing, and whoever has nothing
-new changes nothing.
+Many machines edit the same comment, and each knows only its own runs. The comment therefore carries
+the data itself, and each edit writes the union. A later edit loses nothing, and a machine without
+new data changes nothing.
 """
 
 from __future__ import annotations
@@ -16,25 +16,32 @@ from fuzzfarm.harness.crashes.crash import Bisection, Crash, Seen
 from fuzzfarm.triage.text import safe
 
 MAX_RUNS = 200
-"""Runs kept apart; older ones are added up, and what is said of them later is not counted."""
+"""The most runs that are listed separately.
+
+Older runs are summed, and later data about them is ignored.
+"""
 MAX_VERSIONS = 40
-"""Versions kept: the last ones in the order of their text."""
+"""The most versions that are kept: the last ones in string order."""
 MAX_BISECTIONS = 8
-"""Bisections kept: the first ones by the name of what was searched."""
+"""The most bisections that are kept: the first ones by the name of the search space."""
 MAX_TEXT = 80
-"""Characters kept of the name of a run or version. All of a tally fits into a comment."""
+"""The maximum length of a run's name or a version, so that a whole tally fits into a comment."""
 
 _PLAIN = str.maketrans("<>", "__")
-"""Table for characters that would be written as six each."""
+"""A translation table for the characters that a marker would escape as six characters each."""
 
 Searched = tuple[float, str, str, str, str]
-"""Unix seconds, last good, first bad, last bad, first fixed version; an empty one is not known."""
+"""The Unix time, and the last good, first bad, last bad and first fixed version (empty if
+unknown)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tally:
-    """Sightings by run, those of older runs in one, versions seen failing, the smallest input as
-    (bytes, sha256), and what bisecting found, by what was searched."""
+    """The recorded data about a crash.
+
+    It holds the occurrences by run, the sum for older runs, the failing versions, the smallest
+    input as (size, sha256), and the bisection result for each search space.
+    """
 
     runs: Mapping[str, Seen] = dataclasses.field(default_factory=dict)
     older: Seen | None = None
@@ -44,17 +51,17 @@ class Tally:
 
     @property
     def seen(self) -> tuple[Seen, ...]:
-        """All that was seen."""
+        """The occurrences of each listed run, and the sum for older runs."""
         return (*self.runs.values(), *([self.older] if self.older else []))
 
     @property
     def count(self) -> int:
-        """Sightings over all runs."""
+        """The number of occurrences in all runs."""
         return sum(seen.count for seen in self.seen)
 
 
 def of(crash: Crash) -> Tally:
-    """What this home knows of the crash; times in whole seconds."""
+    """Return the tally of a stored crash, with times in whole seconds."""
     return _bounded(
         Tally(
             runs={
@@ -69,7 +76,7 @@ def of(crash: Crash) -> Tally:
 
 
 def joined(a: Tally, b: Tally) -> Tally:
-    """What both say: for each run the greater count, the smaller input, the later bisection."""
+    """Merge two tallies: keep each run's higher count, the smaller input, the later bisection."""
     runs = dict(a.runs)
     for run, seen in b.runs.items():
         runs[run] = _union(runs[run], seen) if run in runs else seen
@@ -88,7 +95,7 @@ def joined(a: Tally, b: Tally) -> Tally:
 
 
 def to_record(tally: Tally) -> dict[str, Any]:
-    """Plain values for JSON."""
+    """Return the tally as plain values for JSON."""
     return {
         "runs": {run: _listed(seen) for run, seen in tally.runs.items()},
         "older": _listed(tally.older) if tally.older else None,
@@ -99,7 +106,7 @@ def to_record(tally: Tally) -> dict[str, Any]:
 
 
 def from_record(record: dict[str, Any]) -> Tally:
-    """The inverse; what a person's edit made unreadable counts as not said."""
+    """Parse the result of `to_record`; return an empty tally if the record is invalid."""
     try:
         older, smallest = record["older"], record["smallest"]
         return _bounded(
@@ -119,8 +126,11 @@ def from_record(record: dict[str, Any]) -> Tally:
 
 
 def _bounded(tally: Tally) -> Tally:
-    """Tally within its limits. Runs that ended before the newest of the older ones were added up
-    with them already."""
+    """Return the tally cut to its limits.
+
+    Runs that ended no later than the summed older runs are dropped, because that sum already
+    includes them.
+    """
     until = tally.older.last_s if tally.older else -math.inf
     runs = {run: seen for run, seen in sorted(tally.runs.items()) if seen.last_s > until}
     older = tally.older

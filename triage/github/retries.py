@@ -1,7 +1,7 @@
-"""How long to wait for GitHub, and when to give up: limits, broken answers, refusals.
+"""Retries GitHub requests after rate limits and transient errors, until a deadline.
 
-GitHub's rules: a primary limit ends at `x-ratelimit-reset`; a secondary one after `retry-after`, or
-after a minute that doubles; https://docs.github.com/rest/using-the-rest-api (rate limits).
+A primary rate limit ends at `x-ratelimit-reset`. A secondary one ends after `retry-after`, or else
+after one minute, doubled on each retry. See https://docs.github.com/rest/using-the-rest-api.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ FIRST_PAUSE_S = 0.5
 MAX_PAUSE_S = 30.0
 SECONDARY_PAUSE_S = 60.0
 MAX_SAID = 300
-"""Characters of GitHub's own words in ours."""
+"""The most characters of GitHub's error message that are quoted."""
 
 Result = TypeVar("Result")
 
 
 class Refused(FarmError):
-    """GitHub will not do it, now or later. `status` is HTTP's."""
+    """GitHub rejected a request, and retrying will not help. `status` is the HTTP status."""
 
     def __init__(self, text: str, status: int) -> None:
         super().__init__(text)
@@ -38,7 +38,7 @@ class Refused(FarmError):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pause:
-    """Try again in so many seconds; `uncertain`: it may have been done all the same."""
+    """A wait before a retry. `uncertain` means that the failed request may have taken effect."""
 
     wait_s: float
     reason: str
@@ -47,17 +47,18 @@ class Pause:
 
 @dataclasses.dataclass(slots=True)
 class Patience:
-    """Tries until `deadline` (monotonic seconds); never sleeps past it. `repo` names what failed.
+    """A retry policy that never sleeps past `deadline` (monotonic seconds).
 
-    A write that may have been done is looked up before it is repeated.
+    A write that may have taken effect is looked up before it is repeated. `repo` is used in error
+    messages.
     """
 
     deadline: float
     repo: str
     hide: Callable[[str], str]
-    """Takes the token out of a text."""
+    """A function that removes the token from a text."""
     say: Callable[[str], None]
-    """Told of every wait."""
+    """A function that receives a message about each wait."""
     sleep: Callable[[float], None] = time.sleep
     monotonic: Callable[[], float] = time.monotonic
     now: Callable[[], float] = time.time
@@ -65,7 +66,7 @@ class Patience:
 
     @property
     def left_s(self) -> float:
-        """Seconds until the deadline."""
+        """The seconds until the deadline."""
         return self.deadline - self.monotonic()
 
     def attempt(
@@ -74,18 +75,19 @@ class Patience:
         act: Callable[[], Result],
         done: Callable[[], Result | None] = lambda: None,
     ) -> Result:
-        """The result of `act`. After an uncertain end `done` looks whether it is there already.
+        """Call `act`, with retries, and return its result.
 
-        Refused when GitHub says no, MissingError when the time is over.
+        After a failure that may have taken effect, `done` looks for the result before the next try.
+        Raise Refused if GitHub rejects the request, and MissingError if the time runs out.
         """
         tries = 0
         while True:
             try:
                 return act()
             except (github.GithubException, requests.RequestException, ValueError) as error:
-                # ValueError: an answer that is no JSON, cut off or made by a proxy
+                # ValueError means that the response is not JSON: truncated, or from a proxy.
                 pause = self._judge(what, error, tries)
-            except AssertionError as error:  # PyGithub's way to say: a link leads elsewhere
+            except AssertionError as error:  # PyGithub asserts that links stay on the same host
                 raise Refused(f"{what}: GitHub's answer makes no sense ({error})", 0) from None
             tries += 1
             if pause.wait_s >= self.left_s:
@@ -123,7 +125,8 @@ class Patience:
     def _limit(
         self, headers: Mapping[str, str], said: str, tries: int, backoff: float
     ) -> float | None:
-        """Seconds until a limit ends, with jitter; None when it is none."""
+        """Return the seconds until a rate limit ends, with jitter; None if this is no rate
+        limit."""
         jitter = self.rng.uniform(0.0, 0.5)
         asked = _number(headers.get("retry-after"))
         if asked is not None:
@@ -136,7 +139,7 @@ class Patience:
         return None
 
     def _server_now(self, headers: Mapping[str, str]) -> float:
-        """Unix seconds by GitHub's clock, as ours may be wrong."""
+        """Return the Unix time according to GitHub, because the local clock may be wrong."""
         try:
             return email.utils.parsedate_to_datetime(headers["date"]).timestamp()
         except (KeyError, ValueError):
@@ -144,7 +147,7 @@ class Patience:
 
 
 def refusal(status: int, said: str, repo: str) -> str:
-    """What a final status means for the user, in one line."""
+    """Return a one-line error message for an HTTP status that is not retried."""
     match status:
         case 401:
             return f"GitHub does not accept the token ({said}); set GITHUB_TOKEN to a valid one"
@@ -160,7 +163,7 @@ def refusal(status: int, said: str, repo: str) -> str:
 
 
 def _said(data: object) -> str:
-    """The message of an error answer, with the reasons of a 422."""
+    """Return the message of an error response, including the validation errors of a 422."""
     if not isinstance(data, dict):
         return str(data or "without a word")
     reasons = []

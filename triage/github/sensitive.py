@@ -1,5 +1,7 @@
-"""Which crashes must not be told in public, because they may be a way in: escapes, injections,
-reads across tenants, memory errors of native code."""
+"""Decides which crashes may be security bugs and therefore must not be filed in public.
+
+Examples are path escapes, injections, reads across tenants and memory errors in native code.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +19,12 @@ HARMLESS_SIGNALS = frozenset(
         *("SIGALRM", "SIGVTALRM", "SIGPROF", "SIGUSR1", "SIGUSR2"),
     }
 )
-"""Somebody (the kernel out of memory, a limit) ended the process. Any other signal may come from
-corrupted memory."""
+"""Signals that come from outside the process, such as from a limit or the out-of-memory killer.
+
+Any other signal may be caused by memory corruption.
+"""
 DEADLY_EXITS = frozenset(f"exit {128 + number}" for number in (4, 5, 6, 7, 8, 11, 31))
-"""How a shell or a container in between tells of such a signal."""
+"""The exit codes with which a shell or a container reports a signal that suggests corruption."""
 _PLACES = r"(?:paths?|root|folder|director(?:y|ies)|sandbox|jail|tenants?)"
 _WORDS = re.compile(
     rf"\b(?:{_PLACES} escap\w+|"
@@ -29,15 +33,17 @@ _WORDS = re.compile(
     r"unauthori[sz]ed|privileges?|out[- ]of[- ]bounds|use[- ]after[- ]free|disclos\w+)\b",
     re.IGNORECASE,
 )
-"""Words in an oracle's name that say that it guards a border. A check can declare it, see
-`Fuzz.sensitive`."""
+"""Words in a violation that suggest a security boundary.
+
+A check can also declare itself with `Fuzz.sensitive`.
+"""
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
 
 
 def reason(crash: Crash, registry: Registry) -> str:
-    """Why nothing of it may be said in public; empty when it may.
+    """Return the reason why the crash must not be published, or an empty string if it may be.
 
-    What nobody here can judge, because its target or check is unknown, is kept private too.
+    A crash of an unknown target or check is kept private, because the check may be sensitive.
     """
     if crash.example.has_secret:
         return "its input contains a secret"
@@ -63,19 +69,19 @@ def reason(crash: Crash, registry: Registry) -> str:
 
 
 def path(home: Home, crash: Crash) -> pathlib.Path:
-    """Where its private report is."""
+    """Return the path of the crash's private report."""
     return home.root / "private" / f"{crash.id}.md"
 
 
 def write(home: Home, crash: Crash, text: str) -> bool:
-    """Write the report for this user's eyes only; False when it says nothing new."""
+    """Write the report so that only this user can read it; return False if it is unchanged."""
     place, data = path(home, crash), text.encode("utf-8", "backslashreplace")
     try:
         place.parent.mkdir(mode=0o700, exist_ok=True)
         place.parent.chmod(0o700)
         if place.exists() and place.read_bytes() == data:
             return False
-        write_atomic(place, data)  # nobody else may enter the folder meanwhile
+        write_atomic(place, data)  # the folder's mode protects the file until the chmod
         place.chmod(0o600)
     except OSError as error:
         raise FarmError(f"{place} cannot be written: {error.strerror or error}") from error

@@ -1,4 +1,4 @@
-"""Issues of a repository with their comments, as plain values, and which one belongs to a crash."""
+"""Models a repository's issues and comments, and finds the issue that belongs to a crash."""
 
 from __future__ import annotations
 
@@ -10,23 +10,26 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.triage.github import markers
 
 LABEL = "fuzz-crash"
-"""Label of all issues of the farm: that is how they are found. Only people who may triage can set
-labels, so a stranger's issue with a copied mark is not taken for ours."""
+"""The label by which fuzzfarm finds its issues.
+
+Only users with triage permission can set labels, so a stranger's issue with a copied marker is
+ignored.
+"""
 LEAVE_ALONE = ("wontfix", "fuzz-ignore")
-"""Labels by which a person says: leave this crash alone."""
+"""The labels with which a maintainer stops fuzzfarm from changing an issue."""
 DUPLICATE = "duplicate"
 NOT_PLANNED = "not_planned"
 MAX_DUPLICATES = 5
-"""Length of a chain of duplicates that is followed."""
+"""The longest chain of duplicates that is followed."""
 
 _MAY_TRIAGE = ("OWNER", "MEMBER", "COLLABORATOR")
 _CODE = re.compile(r"(`+|~~~+).*?\1", re.DOTALL)
-"""Code in Markdown, in a line or in lines of its own."""
+"""The pattern of inline code and code blocks in Markdown."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Comment:
-    """One comment; `association` is how GitHub calls its author's relation to the repository."""
+    """One comment. `association` is GitHub's name for the author's role in the repository."""
 
     id: int
     body: str
@@ -37,8 +40,7 @@ class Comment:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Thread:
-    """One issue; `comments` is None while there are some that were not read. Times in Unix
-    seconds."""
+    """One issue, with times in Unix seconds. `comments` is None until the comments are read."""
 
     number: int
     url: str
@@ -48,34 +50,36 @@ class Thread:
     labels: frozenset[str]
     is_open: bool
     reason: str
-    """`completed`, `not_planned`, `duplicate`, `reopened` or empty."""
+    """The state reason: `completed`, `not_planned`, `duplicate`, `reopened` or empty."""
     created_s: float
     closed_s: float | None = None
     comments: tuple[Comment, ...] | None = None
     original: int | None = 0
-    """Number of the issue that GitHub links as the one it is a duplicate of; 0: GitHub links none
-    of this repository; None: GitHub was not asked yet."""
+    """The number of the issue that this one duplicates, according to GitHub.
+
+    It is 0 if GitHub links no issue of this repository, and None if GitHub has not been asked yet.
+    """
 
     @property
     def is_ours(self) -> bool:
-        """Whether it has the farm's label."""
+        """Whether the issue has fuzzfarm's label."""
         return self.has(LABEL)
 
     @property
     def owners(self) -> frozenset[str]:
-        """The crashes whose issue it is."""
+        """The IDs of the crashes that the issue is marked with."""
         return markers.owners(self.body)
 
     def has(self, label: str) -> bool:
-        """Whether it has the label, in any case, as on GitHub."""
+        """Return whether the issue has the label, ignoring case as GitHub does."""
         return any(label.casefold() == name.casefold() for name in self.labels)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class View:
-    """What is known of a repository: issues by number; `gone` were asked for and do not exist.
+    """The known issues of a repository, by number. `gone` lists numbers that do not exist.
 
-    `login` is the account whose token is used; empty where GitHub does not tell.
+    `login` is the account of the token, or empty if GitHub does not reveal it.
     """
 
     repo: str
@@ -85,14 +89,17 @@ class View:
 
     @property
     def authors(self) -> frozenset[str]:
-        """Accounts that filed the farm's issues: other machines may use other accounts."""
+        """The accounts that filed fuzzfarm's issues. Other machines may use other accounts."""
         return frozenset(
             thread.author for thread in self.threads.values() if thread.is_ours and thread.owners
         )
 
     def trusted(self, thread: Thread) -> tuple[Comment, ...]:
-        """Comments that may steer us, oldest first: our own, those of other accounts of the farm,
-        and those of people who may triage."""
+        """Return the comments that may affect decisions, oldest first.
+
+        Their authors are this account, other accounts that filed fuzzfarm's issues, and users with
+        triage permission.
+        """
         known = self.authors | {self.login} - {""}
         return tuple(
             comment
@@ -101,30 +108,30 @@ class View:
         )
 
     def is_own(self, comment: Comment) -> bool:
-        """Whether it is ours to edit: of the very account that is used, whatever role others have.
+        """Return whether this account wrote the comment, and may therefore edit it.
 
-        Where GitHub does not tell the account, each comment that may steer us counts as ours.
+        If the account is unknown, every comment passed here counts as its own.
         """
         return not self.login or comment.author == self.login
 
     def having(self, *threads: Thread) -> View:
-        """The view with these in place of what was known of them."""
+        """Return the view with these issues added or replaced."""
         return dataclasses.replace(
             self, threads={**self.threads, **{thread.number: thread for thread in threads}}
         )
 
     def without(self, number: int) -> View:
-        """The view when that issue turned out not to exist."""
+        """Return the view with this issue recorded as nonexistent."""
         return dataclasses.replace(self, gone=self.gone | {number})
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Place:
-    """Where a crash belongs. `unread` must be read (with its comments) before anything is sure.
+    """The issues that belong to a crash. If `unread` is set, that issue must be read first.
 
-    `thread` is its issue, `target` the one that gets the news: the same, or what a person says it
-    is a duplicate of. `others` are issues of the same crash that lost a race. `refusal` says why
-    nothing may be done.
+    `thread` is the crash's issue. `target` receives updates: the same issue, or the original that
+    it was marked as a duplicate of. `others` are redundant issues that were filed in a race.
+    `refusal` is the reason why nothing may be changed, if there is one.
     """
 
     thread: Thread | None = None
@@ -135,12 +142,12 @@ class Place:
 
 
 def ids(crash: Crash) -> frozenset[str]:
-    """All ids that mean the crash."""
+    """Return the crash's ID and its aliases."""
     return frozenset({crash.id, *crash.aliases})
 
 
 def place(crash: Crash, view: View) -> Place:
-    """The issue of a crash: of several the one that a person kept, else the lowest number."""
+    """Find a crash's issue. Of several, choose the one a maintainer kept, or else the oldest."""
     noted = _noted(crash, view)
     if noted is not None and noted not in view.threads and noted not in view.gone:
         return Place(unread=noted)
@@ -156,17 +163,17 @@ def place(crash: Crash, view: View) -> Place:
     if thread.comments is None:
         return Place(thread, thread, free, unread=thread.number)
     followed = _followed(Place(thread, thread, free), view)
-    if followed.target in free:  # a person kept a later one of several
+    if followed.target in free:  # a maintainer kept a later issue
         others = tuple(other for other in free if other != followed.target)
         return dataclasses.replace(followed, thread=followed.target, others=others)
     return followed
 
 
 def matching(crash: Crash, view: View) -> list[Thread]:
-    """All issues of the crash, the lowest number first.
+    """Return all issues of the crash, the lowest number first.
 
-    A finer fingerprint makes several crashes of one, which then share an older id: the issue that
-    is known by the older id only belongs to the first of them that adopts it.
+    A finer fingerprint can split one crash into several, which then share an older ID. An issue
+    that is marked only with that older ID belongs to the first crash that adopts it.
     """
     names, noted = ids(crash), _noted(crash, view)
 
@@ -181,18 +188,18 @@ def matching(crash: Crash, view: View) -> list[Thread]:
 
     found = [thread for _, thread in sorted(view.threads.items()) if is_its(thread)]
     if any(crash.id in thread.owners for thread in found):
-        # What a person decided of another that is known by an older id holds for that one only.
+        # A maintainer's decision on an issue with only an older ID applies to that issue alone.
         return [thread for thread in found if crash.id in thread.owners or not is_decided(thread)]
     return found
 
 
 def _noted(crash: Crash, view: View) -> int | None:
-    """The number that the home has."""
+    """Return the issue number that is stored with the crash for this repository, or None."""
     return crash.issues[view.repo].number if view.repo in crash.issues else None
 
 
 def _followed(found: Place, view: View) -> Place:
-    """The place whose target is the end of a chain of duplicates that people made."""
+    """Follow the chain of issues marked as duplicates, and make its end the `target`."""
     target, passed = found.target, {0}
     while target is not None and _is_duplicate(target):
         passed.add(target.number)
@@ -215,7 +222,7 @@ def _followed(found: Place, view: View) -> Place:
 
 
 def _ruled(thread: Thread) -> str:
-    """What a person decided of it, in words; empty when nothing."""
+    """Describe a maintainer's decision to ignore the issue; empty if there is none."""
     for label in LEAVE_ALONE:
         if thread.has(label):
             return f"#{thread.number} is labelled {label}"
@@ -224,7 +231,7 @@ def _ruled(thread: Thread) -> str:
 
 
 def is_decided(thread: Thread) -> bool:
-    """Whether a person said what becomes of it."""
+    """Return whether the issue was marked to be ignored or as a duplicate."""
     return bool(_ruled(thread)) or _is_duplicate(thread)
 
 
@@ -233,7 +240,10 @@ def _is_duplicate(thread: Thread) -> bool:
 
 
 def _duplicate_of(thread: Thread, view: View) -> int | None:
-    """The number that a person named last, in this repository; what a crash said does not count."""
+    """Return the last issue of this repository that is named by "Duplicate of", or None.
+
+    Code is ignored, because it may quote the message of a crash.
+    """
     said = re.compile(
         rf"duplicate of (?:(?:https?://[^\s/]+/)?{re.escape(view.repo)}(?:#|/issues/)|#)(\d+)\b",
         re.IGNORECASE,

@@ -1,6 +1,6 @@
-"""The edge to GitHub's REST API: reads and writes one at a time, each patient, none done twice.
+"""The client for GitHub's API. Requests run one at a time, with retries that never repeat a write.
 
-PyGithub's own retries are off: they would send a POST again without looking whether it was done.
+PyGithub's own retries are off, because they resend a POST without checking whether it took effect.
 """
 
 from __future__ import annotations
@@ -37,16 +37,16 @@ _ORIGINAL = """query($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) { issue(number: $number) { %s } } }"""
 _LINKS = (
     "duplicateOf { number url }",
-    # GitHub Enterprise Servers that are older than the field above:
+    # The fallback for GitHub Enterprise Servers that lack the field above.
     "timelineItems(last: 1, itemTypes: [MARKED_AS_DUPLICATE_EVENT]) { nodes { "
     "... on MarkedAsDuplicateEvent { canonical { ... on Issue { number url } } } } }",
 )
-"""Fields of GraphQL that name the issue which another one is a duplicate of: REST names none."""
+"""The GraphQL fields that name the original of a duplicate issue, which the REST API omits."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Access:
-    """Where GitHub is and how to talk to it: seconds for one answer, and between two writes."""
+    """The API's URL and token, the timeout for one response, and the pause between two writes."""
 
     api: str
     token: str = dataclasses.field(repr=False)
@@ -55,10 +55,13 @@ class Access:
 
 
 class Tracker:
-    """The issues of one repository; `open` it first. Errors are those of `Patience.attempt`."""
+    """The issue tracker of one repository.
+
+    Call `open` first. Methods raise the errors of `Patience.attempt`.
+    """
 
     def __init__(self, access: Access, repo: str, patience: Patience) -> None:
-        """FarmError when the address of the API is none, or would show the token to the network."""
+        """Raise FarmError if the API's URL is invalid or would send the token unencrypted."""
         _check_address(access.api)
         self._patience = patience
         self._name = repo
@@ -69,7 +72,7 @@ class Tracker:
             timeout=max(1, round(access.timeout_s)),
             per_page=PER_PAGE,
             retry=None,
-            seconds_between_requests=0.0,  # one at a time is slow enough for reading
+            seconds_between_requests=0.0,  # sequential reads are slow enough
             seconds_between_writes=access.pace_s,
         )
         self._repo: Repository | None = None
@@ -78,7 +81,7 @@ class Tracker:
         self._labels: set[str] = set()
 
     def open(self) -> tuple[str, bool]:
-        """The repository's own name, `OWNER/NAME`, and whether it is private."""
+        """Look up the repository; return its canonical `OWNER/NAME` and whether it is private."""
 
         def read() -> tuple[Repository, str, bool, str]:
             repo = self._github.get_repo(self._name)
@@ -93,9 +96,9 @@ class Tracker:
         return name, private
 
     def login(self) -> str:
-        """The account whose token is used; empty where GitHub does not tell.
+        """Return the account of the token, or an empty string if GitHub does not reveal it.
 
-        A token of a GitHub App (as workflows have) may not read `/user`; GraphQL names its robot.
+        A GitHub App's token, as in workflows, may not read `/user`, but GraphQL names its bot.
         """
         user = self._github.get_user()
         asked = "asking whose token it is"
@@ -105,21 +108,21 @@ class Tracker:
         return str(told.get("login") or "")
 
     def labelled(self) -> list[Thread]:
-        """All issues with the farm's label, open and closed; their comments are not read."""
+        """Return all open and closed issues with fuzzfarm's label, without their comments."""
         return list(self._listed("listing the issues", "asc", lambda _: True))
 
     def newer(self, than: int) -> list[Thread]:
-        """Issues with a higher number than `than`: what was filed since."""
+        """Return the labelled issues whose number is higher than `than`."""
         return list(
             self._listed("listing the newest issues", "desc", lambda issue: issue.number > than)
         )
 
     def read(self, number: int) -> Thread | None:
-        """One issue with its comments; None when it is not there (deleted, or moved away)."""
+        """Return one issue with its comments, or None if it was deleted or transferred."""
 
         def get() -> Issue:
             issue = self._opened.get_issue(number)
-            _thread(issue)  # all that is needed is read here, where it is tried again
+            _thread(issue)  # load all lazy fields here, where errors are retried
             return issue
 
         what = f"reading #{number}"
@@ -135,7 +138,7 @@ class Tracker:
         return dataclasses.replace(_thread(issue), comments=tuple(self.comments(number)))
 
     def comments(self, number: int) -> list[Comment]:
-        """All comments of an issue, oldest first."""
+        """Return all comments of an issue, oldest first."""
         what = f"reading the comments of #{number}"
         pages = self._patience.attempt(what, self._issues[number].get_comments)
         found = []
@@ -145,8 +148,10 @@ class Tracker:
         return sorted(found, key=lambda comment: comment.id)
 
     def original(self, number: int) -> int:
-        """Number of the issue that GitHub links as the one that #`number` is a duplicate of; 0 when
-        it links none, or one of another repository."""
+        """Return the number of the issue that issue `number` duplicates, according to GitHub.
+
+        Return 0 if GitHub links no issue, or one in another repository.
+        """
         owner, _, name = self._opened.full_name.partition("/")
         about = {"owner": owner, "name": name, "number": number}
         for field in _LINKS:
@@ -161,7 +166,7 @@ class Tracker:
     def create(
         self, title: str, text: str, labels: tuple[str, ...], done: Callable[[], Thread | None]
     ) -> Thread:
-        """A new issue, or the one that `done` finds after an uncertain end."""
+        """Create and return an issue. After a failed request, `done` looks whether it exists."""
 
         def post() -> Thread:
             issue = self._opened.create_issue(title, text, labels=list(labels))
@@ -175,7 +180,7 @@ class Tracker:
     def edit(
         self, thread: Thread, *, text: str | None = None, state: str = "", reason: str = ""
     ) -> Thread:
-        """The issue with another body or state; harmless when it is done twice."""
+        """Change the body or state of an issue and return it. Repeating this is harmless."""
         issue = self._issues[thread.number]
 
         def patch() -> Thread:
@@ -190,7 +195,10 @@ class Tracker:
         return dataclasses.replace(changed, comments=thread.comments)
 
     def say(self, thread: Thread, text: str, is_it: Callable[[Comment], bool]) -> Thread:
-        """The issue with one more comment; `is_it` knows it again after an uncertain end."""
+        """Post a comment and return the updated issue.
+
+        After a failed request, `is_it` recognizes the comment if it was posted nonetheless.
+        """
         number = thread.number
         known = {comment.id for comment in thread.comments or ()}
 
@@ -207,7 +215,7 @@ class Tracker:
         return dataclasses.replace(thread, comments=(*(thread.comments or ()), comment))
 
     def reword(self, thread: Thread, comment: Comment, text: str) -> Thread:
-        """The issue with other words in one comment."""
+        """Replace the text of one comment and return the updated issue."""
         written = self._comments[comment.id]
 
         def patch() -> Comment:
@@ -229,11 +237,11 @@ class Tracker:
         return self._repo
 
     def _is_here(self, url: str) -> bool:
-        """Whether an address is below the repository's own."""
+        """Return whether a URL belongs to this repository."""
         return url.casefold().startswith(f"{self._opened.html_url}/".casefold())
 
     def _graph(self, what: str, query: str, about: Mapping[str, Any]) -> Mapping[str, Any]:
-        """What GraphQL answers; nothing where a server or a token has no use of it."""
+        """Run a GraphQL query; return no data if the server or the token does not support it."""
 
         def post() -> Mapping[str, Any]:
             _, answer = self._github.requester.graphql_query(query, dict(about))
@@ -249,7 +257,7 @@ class Tracker:
     def _listed(
         self, what: str, direction: str, wanted: Callable[[Issue], bool]
     ) -> Iterator[Thread]:
-        """Issues in the order of their creation, up to the first that is not wanted."""
+        """Yield labelled issues by creation time, and stop at the first that is not `wanted`."""
         pages = self._patience.attempt(
             what,
             lambda: self._opened.get_issues(
@@ -259,13 +267,14 @@ class Tracker:
         for issue in self._items(what, pages):
             if not wanted(issue):
                 return
-            # `pull_request` would cost a request for each; a repository may be called `pull`, too
+            # Reading `pull_request` would cost a request for each issue. The whole suffix is
+            # compared, because a repository may be named `pull`.
             if not issue.html_url.endswith(f"/pull/{issue.number}"):
                 self._issues[issue.number] = issue
                 yield _thread(issue)
 
     def _items(self, what: str, pages: PaginatedList[_Item]) -> Iterator[_Item]:
-        """The items of all pages; a page that failed is asked for again, not all of them."""
+        """Yield the items of all pages. After an error, only the failed page is requested again."""
         at = 0
         while True:
             found = self._patience.attempt(what, functools.partial(_item, pages, at))
@@ -275,7 +284,7 @@ class Tracker:
             at += 1
 
     def _ensure(self, labels: tuple[str, ...]) -> None:
-        """Makes labels that the repository lacks; somebody else may do the same meanwhile."""
+        """Create the labels that the repository lacks, even if another machine does so too."""
         if not self._labels:
             what = "reading the labels"
             pages = self._patience.attempt(what, self._opened.get_labels)

@@ -1,1 +1,1 @@
-"""Crashes that come from elsewhere: homes, artifacts of CI, exports, other fuzzers' crash files."""
+"""Imports crashes from state directories, CI artifacts, exports and other fuzzers' crash files."""

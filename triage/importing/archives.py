@@ -1,7 +1,7 @@
-"""Takes the files out of zip and tar archives, whatever is in them.
+"""Extracts files from untrusted zip and tar archives.
 
-No name from an archive becomes a path: files get numbers. Links, devices, encrypted and doubled
-entries are refused one by one; what is unpacked is counted while it is unpacked.
+No name from an archive becomes a path: extracted files are numbered. Links, devices, encrypted
+entries and duplicate entries are rejected one by one. Size limits are enforced during extraction.
 """
 
 from __future__ import annotations
@@ -41,17 +41,17 @@ DAMAGED = (
     KeyError,
     IndexError,
     OverflowError,
-    RuntimeError,  # NotImplementedError and RecursionError among them
+    RuntimeError,  # includes NotImplementedError and RecursionError
 )
-"""What `zipfile`, `tarfile` and the decompressors raise for archives that are not what they say."""
+"""The exceptions that `zipfile`, `tarfile` and the decompressors raise for malformed archives."""
 _METHODS = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)
-"""The two of CI artifacts; the others can be made to take any amount of memory."""
+"""The zip methods that CI artifacts use. The others can be made to use unlimited memory."""
 _NO_DATE = (1980, 1, 1)
-"""What archives say that do not want to give a date."""
+"""The placeholder date of zip entries that have no real date."""
 
 
 class Unpacker:
-    """Unpacks archives into one folder, under one budget."""
+    """An extractor that writes all archives into one folder, within one size budget."""
 
     def __init__(self, folder: pathlib.Path, budget: Budget) -> None:
         self._folder = folder
@@ -59,10 +59,10 @@ class Unpacker:
         self._number = 0
 
     def unpack(self, archive: Entry) -> Iterator[Entry | Refused]:
-        """What is in the archive; its own name is the first part of their names.
+        """Extract an archive and yield its files, whose names start with the archive's name.
 
-        Files whose names mean nothing here are left in the archive. Damage ends the archive with
-        one `Refused`; what was unpacked before it counts. So does a cap that is reached.
+        Files with irrelevant names are not extracted. If the archive is damaged or a limit is
+        reached, the last item is a `Refused`, and the files before it remain valid.
         """
         try:
             take = self._zip if _is_zip(archive.path) else self._tar
@@ -73,7 +73,7 @@ class Unpacker:
             yield Refused(archive.label, f"cannot be unpacked to its end: {_said(error)}")
 
     def inflate(self, packed: Entry) -> Entry | Refused:
-        """A single file that was compressed; as it is, if only its name says so."""
+        """Decompress a single file. A file that only has a compressed file's suffix is copied."""
         try:
             with packed.path.open("rb") as file:
                 path = self._write(unpacked(file), self._budget.spend)
@@ -105,7 +105,7 @@ class Unpacker:
             with tarfile.open(fileobj=stream, mode="r:") as content:  # type: ignore[call-overload]
                 seen: set[str] = set()
                 while (item := content.next()) is not None:
-                    content.members.clear()  # else all headers stay in memory
+                    content.members.clear()  # otherwise all headers stay in memory
                     try:
                         name = self._enter(archive, item.name)
                         if (
@@ -123,8 +123,8 @@ class Unpacker:
                     else:
                         yield Entry(name, path, _label(archive, item.name), _sane(item.mtime))
                 if stream.last.strip(b"\0") or len(stream.last) != tarfile.BLOCKSIZE:
-                    raise RefusedError("it is cut off or damaged")  # `tarfile` ends in silence
-                while stream.read(CHUNK_BYTES):  # what packed it has its checksum at the end
+                    raise RefusedError("it is cut off or damaged")  # `tarfile` just stops
+                while stream.read(CHUNK_BYTES):  # the compressor's checksum is at the end
                     pass
 
     def _enter(self, archive: Entry, name: str) -> str:
@@ -132,7 +132,7 @@ class Unpacker:
         return f"{archive.name}/{cleaned(name)}"
 
     def _write(self, read: Callable[[int], bytes], spend: Callable[[int], None]) -> pathlib.Path:
-        """A new file with what `read` gives, up to its end."""
+        """Write everything that `read` returns to a new numbered file, and return its path."""
         self._number += 1
         path, size = self._folder / f"{self._number:06d}", 0
         with path.open("xb") as file:
@@ -147,7 +147,7 @@ class Unpacker:
 
 
 def is_packed(path: pathlib.Path) -> bool:
-    """Whether the file is an archive by its content, be it a damaged one."""
+    """Return whether the file's content is an archive, even a damaged one."""
     try:
         if _is_zip(path):
             return True
@@ -159,8 +159,10 @@ def is_packed(path: pathlib.Path) -> bool:
 
 
 def _is_zip(path: pathlib.Path) -> bool:
-    """Whether it is a zip by its beginning: a tar whose last file is a zip looks like one from its
-    end."""
+    """Return whether the file starts like a zip.
+
+    Checking its end would also match a tar whose last member is a zip.
+    """
     with path.open("rb") as file:
         return file.read(4) in (b"PK\x03\x04", b"PK\x05\x06")
 
@@ -176,7 +178,7 @@ def _check_new(name: str, seen: set[str]) -> None:
 
 
 def _check_zipped(item: zipfile.ZipInfo) -> None:
-    """RefusedError for what is no plain file, or cannot be unpacked in little memory."""
+    """Raise RefusedError unless the entry is a plain file or folder that is safe to extract."""
     kind = stat.S_IFMT(item.external_attr >> 16)
     if kind not in (0, stat.S_IFREG, stat.S_IFDIR):
         raise RefusedError(LINK if kind == stat.S_IFLNK else "a device")
@@ -189,7 +191,7 @@ def _check_zipped(item: zipfile.ZipInfo) -> None:
 
 
 def _is_plain(item: tarfile.TarInfo) -> bool:
-    """True; RefusedError for links, devices, holes and what is too big."""
+    """Return True; raise RefusedError for a link, a device, a sparse file or an oversized file."""
     if item.issym() or item.islnk():
         raise RefusedError(LINK)
     if not item.isreg() or item.sparse is not None:
@@ -206,7 +208,7 @@ def _time_s(item: zipfile.ZipInfo, otherwise_s: float) -> float:
 
 
 def _sane(time_s: float) -> float:
-    return float(time_s) if 0 <= time_s < 1 << 40 else 0.0  # not NaN
+    return float(time_s) if 0 <= time_s < 1 << 40 else 0.0  # also rejects NaN
 
 
 def _nothing(_size: int) -> bytes:
@@ -214,7 +216,7 @@ def _nothing(_size: int) -> bytes:
 
 
 def _spent_already(_size: int) -> None:
-    """The stream below counts all that passes, headers and what is skipped among it."""
+    """Count nothing: the underlying stream counts all bytes, including headers and skipped data."""
 
 
 def _said(error: BaseException) -> str:

@@ -1,4 +1,4 @@
-"""One file of what is imported, wherever it came from, and the caps on all of them together."""
+"""One file of an import, from a folder or an archive, and the size limits of an import."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ import stat
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
 
 FILE_BYTES = LARGEST_BYTES
-"""A larger file is refused."""
+"""The size limit of one file; a larger file is rejected."""
 ENTRIES = 200_000
-"""Entries of archives that are looked at in one import."""
+"""The most archive entries that one import examines."""
 LINK = "a link, which is not followed"
-"""Why a link is refused."""
+"""The reason for rejecting a link."""
 NAME_LETTERS = 200
-"""Letters of a name that a message repeats."""
+"""The most characters of a file name that a message shows."""
 
 
 class RefusedError(Exception):
-    """Why one file cannot be taken; the rest can."""
+    """One file cannot be imported, but the import can continue."""
 
 
 class FullError(Exception):
-    """A cap is reached: nothing more is unpacked."""
+    """A limit of the import is reached, so nothing more is extracted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Refused:
-    """Something that was not imported, and why, for a line of its own."""
+    """An item that was not imported, and the reason."""
 
     what: str
     reason: str
@@ -41,21 +41,24 @@ class Refused:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Entry:
-    """A file: `name` is what it is called in its source, `path` where its bytes are.
+    """A file to import. `name` is its name in the source, and `path` is where it can be read.
 
-    A name from an archive never becomes a path: unpacked files have numbers for names.
+    A name from an archive never becomes a path: extracted files are numbered.
     """
 
     name: str
     path: pathlib.Path
     label: str
-    """What a person knows it by: `artifact.zip:crashes/crash-12ab/input`."""
+    """The name for messages, such as `artifact.zip:crashes/crash-12ab/input`."""
     time_s: float
-    """When it was written, Unix seconds."""
+    """The modification time, in Unix seconds."""
 
     def content(self, limit: int = FILE_BYTES, *, cut: bool = False) -> bytes:
-        """Content in bytes; RefusedError when there are more than `limit` (with `cut`: those), or
-        for what is no plain file (a link is not followed, a pipe not waited for)."""
+        """Return the file's content, without following a link or waiting for a pipe.
+
+        Raise RefusedError if it is not a regular file, or if it has more than `limit` bytes. With
+        `cut`, return the first `limit` bytes of such a long file instead.
+        """
         flags = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
         try:
             with os.fdopen(os.open(self.path, flags), "rb") as file:
@@ -72,7 +75,7 @@ class Entry:
 
 
 class Budget:
-    """What may still be unpacked: bytes and entries, over all archives of one import."""
+    """The bytes and entries that may still be extracted from all archives of one import."""
 
     def __init__(self, total_bytes: int, entries: int = ENTRIES) -> None:
         self.total_bytes = total_bytes
@@ -81,13 +84,13 @@ class Budget:
         self.spent = 0
 
     def enter(self) -> None:
-        """Take one entry; FullError when there were too many."""
+        """Count one entry; raise FullError if there are too many."""
         self._entries -= 1
         if self._entries < 0:
             raise FullError(f"more than {ENTRIES} entries: the rest is not read")
 
     def spend(self, size_bytes: int) -> None:
-        """Take so many unpacked bytes; FullError when that is too much."""
+        """Count extracted bytes; raise FullError if there are too many."""
         self._bytes -= size_bytes
         self.spent += size_bytes
         if self._bytes < 0:
@@ -98,11 +101,11 @@ class Budget:
 
 
 def too_big(limit: int) -> str:
-    """What to say of a file above the limit, in bytes."""
+    """Return the reason for rejecting a file of more than `limit` bytes."""
     return f"more than {limit >> 20} MiB in one file"
 
 
 def shortened(name: str) -> str:
-    """The name with its middle left out when it is very long."""
+    """Return the name, without its middle if it is very long."""
     half = NAME_LETTERS // 2
     return name if len(name) <= NAME_LETTERS else f"{name[:half]}…{name[-half:]}"

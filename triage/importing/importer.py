@@ -1,4 +1,4 @@
-"""Takes sources into a home, one after the other, and keeps account of what came of each."""
+"""Merges sources into a state directory, one at a time, and records the outcome of each item."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fuzzfarm.triage.importing.sources import opened
 
 @dataclasses.dataclass(slots=True)
 class Account:
-    """What an import did so far; of crashes the ids, as their inputs may be large, and many."""
+    """The outcome of an import so far. It holds only crash IDs, because inputs may be large."""
 
     new: set[str] = dataclasses.field(default_factory=set)
     updated: set[str] = dataclasses.field(default_factory=set)
@@ -33,11 +33,11 @@ class Account:
     journals: int = 0
     corpus: int = 0
     passed: list[str] = dataclasses.field(default_factory=list)
-    """Raw inputs that did not fail."""
+    """The names of the raw inputs that did not fail."""
     refused: list[Refused] = dataclasses.field(default_factory=list)
 
     def tell(self, crash: str, *, new: bool = False, changed: bool = False) -> None:
-        """Note what became of a crash; what happened to it before in this import counts."""
+        """Record the outcome for a crash. Within one import, new outranks changed and unchanged."""
         if new:
             self.new.add(crash)
         elif crash not in self.new and changed:
@@ -48,7 +48,7 @@ class Account:
 
 
 class Intake:
-    """One import: into `home`, by way of a scratch folder, under one budget."""
+    """One import into the state directory `home`, with a scratch folder and a size budget."""
 
     def __init__(
         self, home: Home, registry: Registry, scratch: pathlib.Path, budget: Budget
@@ -60,12 +60,12 @@ class Intake:
         self._rulings: dict[str, Rulings] = {}
         self._inputs: list[Entry] = []
         self._up_to_date = False
-        """Whether all crashes of the home have the names of today."""
+        """Whether the stored crashes have been migrated to the current fingerprint version."""
 
     def take(self, source: pathlib.Path, *, as_input: bool) -> None:
-        """Merge what is stored in a source; raw inputs are put by for `replay`.
+        """Merge the stored data in a source, and queue its raw inputs for `replay`.
 
-        A single file that is nothing else is an input if `as_input`.
+        With `as_input`, a single file of no known type is treated as a raw input.
         """
         entries, refused = list[Entry](), len(self.account.refused)
         for entry in opened(source, self._unpacker):
@@ -97,7 +97,7 @@ class Intake:
             self.account.refused.append(Refused(entry.label, reason))
 
     def _take_found(self, found: Found) -> bool:
-        """Whether there was anything."""
+        """Merge or queue the classified files, and return whether there were any."""
         for label, files in found.crashes.items():
             self._take_crash(stored.crash(files, label))
         for run, journals in found.journals.items():
@@ -118,7 +118,7 @@ class Intake:
         return found is not None
 
     def replay(self, job: Job) -> None:
-        """Run the raw inputs on a job; each that fails is merged as a crash."""
+        """Run the queued raw inputs on a job, and store each failing one as a crash."""
         target, account = job.selected.found.name, self.account
         known: dict[str, tuple[str, Seen]] = {}
         for crash in crashes(self._home):
@@ -141,7 +141,7 @@ class Intake:
 
     @property
     def waiting(self) -> list[Entry]:
-        """Raw inputs that were found."""
+        """The raw inputs that are queued for `replay`."""
         return self._inputs
 
     def _take_crash(self, crash: Crash | Refused) -> None:
@@ -151,9 +151,9 @@ class Intake:
             self._merged(crash)
 
     def _merged(self, crash: Crash) -> Crash:
-        """The crash as known from now on."""
+        """Merge a crash into the state directory, and return the result."""
         crash = self._decided(crash.target).ruled(crash)
-        if not self._up_to_date:  # crashes may have been copied in by hand from an older home
+        if not self._up_to_date:  # crashes of an older version may have been copied in
             bring_up_to_date(self._home)
             self._up_to_date = True
         now, before = join(self._home, crash)
@@ -164,7 +164,7 @@ class Intake:
         return now
 
     def _decided(self, target: str) -> Rulings:
-        """What persons decided of crashes of this target, if it is known here."""
+        """Return the triage decisions of a target; an unknown target has none."""
         found = self._registry.found.get(target)
         if target not in self._rulings:
             place = rulings.place(found) if found else None
@@ -179,15 +179,15 @@ class Intake:
 
 
 def _sightings(crash: Crash) -> dict[str, tuple[str, Seen]]:
-    """The crash's id and sightings by run, as the run was called before a person merged crashes."""
+    """Return the crash's ID and occurrences for each run, by the run's name before any merge."""
     return {run.partition(AS)[0]: (crash.id, seen) for run, seen in crash.runs.items()}
 
 
 def _covers(seen: Seen, time_s: float) -> bool:
-    """Whether another input of this content, written at that time, says nothing new."""
+    """Return whether a file's modification time lies within the occurrences already recorded."""
     return seen.first_s <= time_s <= seen.last_s
 
 
 def _is_home(source: pathlib.Path) -> bool:
-    """Whether it is a home without anything in it yet."""
+    """Return whether the path is a state directory, even an empty one."""
     return (source / "crashes").is_dir()

@@ -1,4 +1,7 @@
-"""Runs raw crash files of other fuzzers again, in clean processes: only what fails is a crash."""
+"""Replays the crash files of other fuzzers in fresh processes.
+
+Only failing inputs become crashes.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from fuzzfarm.triage.importing.entry import Entry
 
 
 def job_of(selection: str, registry: Registry, home: Home) -> Job:
-    """The one job that `--on` means; FarmError when it means none or several."""
+    """Return the job that `--on` selects; raise FarmError unless there is exactly one."""
     jobs, missing = make_jobs([selection], registry, home, (), 1)
     if len(jobs) == 1:
         return jobs[0]
@@ -28,14 +31,16 @@ def job_of(selection: str, registry: Registry, home: Home) -> Job:
 
 
 def run_of(job: Job, data: bytes) -> str:
-    """What stands for the run that found this input: the same whenever it is imported."""
+    """Return a run name for an imported input. It is the same each time the input is imported."""
     text = f"{job.name}\0".encode() + data
     return f"import-{hashlib.sha256(text).hexdigest()[:12]}"
 
 
 def crash_of(job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash | None:
-    """The crash that the input shows; None when it does not fail. FarmError when it cannot be run
-    at all."""
+    """Replay an input and return its crash, or None if it passes.
+
+    Raise FarmError if it cannot be run.
+    """
     for tries in range(1, TRIES + 1):
         failure = replayer.run(data).failure
         if failure is not None:

@@ -1,6 +1,6 @@
-"""What a file is, told by its name and place: parts of homes, crash files of other fuzzers. Pure.
+"""Classifies files by their paths, as parts of a state directory or as other fuzzers' crash files.
 
-Names use `/` and are relative to the folder or archive that is imported.
+Names use `/` and are relative to the imported folder or archive. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from fuzzfarm.triage.importing.entry import Entry, RefusedError
 
 CRASH_FILES = ("crash.json", "input", "input.next", "trace.txt")
-"""What a crash folder of a home holds."""
+"""The files in a crash folder."""
 CRASH_FOLDER = re.compile(r"crash-[0-9a-f]{12}")
 _PART = r"[A-Za-z0-9][A-Za-z0-9_.-]{0,99}"
 _JOURNAL = re.compile(rf"(?P<home>.*/)?runs/(?P<run>{_PART})/events\.jsonl")
@@ -26,15 +26,15 @@ _LIBFUZZER = re.compile(
     r"(?:.*[^A-Za-z0-9])?(?:crash|leak|timeout|oom|slow-unit|minimized-from)-[0-9a-f]{40}"
 )
 _CLUSTERFUZZ = re.compile(r"clusterfuzz-testcase-(?:minimized-)?[\w.-]+")
-_AFL = re.compile(r"id[:_]\d{6}(?:\D.*)?")  # `_` where file systems have no colon
-_AFL_FOLDER = re.compile(r"(?:crashes|hangs)(?:[._-].*)?")  # AFL++ dates old ones on resuming
+_AFL = re.compile(r"id[:_]\d{6}(?:\D.*)?")  # `_` on file systems without colons
+_AFL_FOLDER = re.compile(r"(?:crashes|hangs)(?:[._-].*)?")  # AFL++ adds a date on resuming
 _ARCHIVE = re.compile(r".+\.(?:zip|tar|tgz|txz|tbz2?|tar\.(?:gz|xz|bz2|zst))", re.IGNORECASE)
 _RENAMED = re.compile(
     r"(?:\.(?:txt|bin|dat|raw|log|dms|gz|bz2|xz)|\.\d{1,3}| ?\((?:\d{1,3}|copy(?: \d+)?)\)"
     r"|(?: -)?[ ._](?:copy|kopie|copie|copia)| \d{1,3}|(?<=[0-9a-f]{40})[-_]\d{1,3})+$",
     re.IGNORECASE,
 )
-"""What GitHub, browsers and file managers put behind a name."""
+"""The suffixes that GitHub, browsers and file managers append to a file name."""
 PASSED = frozenset(
     (
         ".git",
@@ -47,36 +47,38 @@ PASSED = frozenset(
         "set-aside",
     )
 )
-"""Folders that hold nothing to import, but perhaps very much."""
+"""Folders that are skipped, because they hold nothing to import and may be very large."""
 MAX_NAME = 1024
-"""Letters of a name in an archive."""
+"""The maximum length of a name in an archive."""
 MAX_NESTED = 8
-"""Folders called `runs` or `corpus` on the way to a home."""
+"""The most folders named `runs` or `corpus` in a path that are tested for a state directory."""
 SCRATCH = ".import-"
-"""Begins the names of folders that an import makes in the home."""
+"""The name prefix of an import's scratch folder in the state directory."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Found:
-    """The files of a source by what they are."""
+    """The files of a source, grouped by type."""
 
     crashes: dict[str, dict[str, Entry]]
-    """Crash folder → name in `CRASH_FILES` → file."""
+    """The files of each crash folder, by their name in `CRASH_FILES`."""
     journals: dict[str, list[Entry]]
-    """Run → its journal, perhaps of several homes."""
+    """The event logs of each run. Several state directories may hold the same run."""
     corpus: list[tuple[str, str, str, Entry]]
-    """Target, check, sha256, and the file."""
+    """The target, check, sha256 and file of each corpus input."""
     inputs: list[Entry]
     """Raw crash files of other fuzzers."""
     exports: list[Entry]
-    """JSON that may be an export."""
+    """JSON files that may be exports."""
     others: list[Entry]
-    """What means nothing here."""
+    """Files that are not imported."""
 
 
 def cleaned(name: str) -> str:
-    """The name of an archive's entry without `./`; RefusedError for one that could lead anywhere
-    else, on any system."""
+    """Return the normalized name of an archive entry.
+
+    Raise RefusedError if the name could point outside the archive on any operating system.
+    """
     if not name or "\0" in name:
         raise RefusedError("it has no proper name")
     if len(name) > MAX_NAME:
@@ -92,18 +94,20 @@ def cleaned(name: str) -> str:
 
 
 def alike(name: str) -> str:
-    """Equal for names that are the same file on some system: letter case, composed letters."""
+    """Return a key that ignores case and Unicode composition, as some file systems do."""
     return unicodedata.normalize("NFC", name).casefold()
 
 
 def is_archive(name: str) -> bool:
-    """Whether this is a zip or tar by its name; a fuzzer's crash file may be one as well."""
+    """Return whether the name is that of a zip or tar archive, and not of a crash file."""
     return _ARCHIVE.fullmatch(_last(name)) is not None and not is_input(name)
 
 
 def is_input(name: str, *, alone: bool = False) -> bool:
-    """Whether this is a crash file of libFuzzer, atheris, ClusterFuzz or AFL; `alone`: also
-    without the folder that AFL puts it in."""
+    """Return whether the name is that of a libFuzzer, atheris, ClusterFuzz or AFL crash file.
+
+    An AFL file must be in a `crashes` or `hangs` folder, unless `alone` is set.
+    """
     *folders, last = name.split("/")
     last = _RENAMED.sub("", last[:255])
     if _AFL.fullmatch(last):
@@ -112,24 +116,27 @@ def is_input(name: str, *, alone: bool = False) -> bool:
 
 
 def is_packed_input(name: str) -> bool:
-    """Whether this is a crash file that somebody has compressed."""
+    """Return whether the name is that of a compressed crash file."""
     return is_input(name, alone=True) and bool(re.search(r"\.(?:gz|bz2|xz)\b", _last(name).lower()))
 
 
 def is_passed(name: str) -> bool:
-    """Whether it lies in a folder that is not looked into, or is what macOS keeps beside a file."""
+    """Return whether the file is in a skipped folder or is a macOS metadata file."""
     if _last(name).startswith("._"):
         return True
     return any(part in PASSED or part.startswith(SCRATCH) for part in name.split("/")[1:-1])
 
 
 def is_leftover(name: str) -> bool:
-    """Whether it is of a home's environments or workers, which have links: no loss to tell of."""
+    """Return whether the file belongs to an environment or to a worker's scratch folder.
+
+    Those folders contain links, which are skipped without a message.
+    """
     return is_passed(name) or re.search(rf"/runs/{_PART}/(?:jobs|trials)/", name) is not None
 
 
 def may_matter(name: str) -> bool:
-    """Whether a file of this name can be anything but "other": else it need not be unpacked."""
+    """Return whether a file of this name might be imported, and so has to be extracted."""
     last = _last(name)
     return not is_passed(name) and (
         last in CRASH_FILES
@@ -142,7 +149,7 @@ def may_matter(name: str) -> bool:
 
 
 def sort(entries: Iterable[Entry]) -> Found:
-    """Tell what each file is. What else lies in a home (logs, scratch) is "other"."""
+    """Group the files by type. Logs and scratch files of a state directory go into `others`."""
     entries = list(entries)
     homes = {home for entry in entries if (home := _home_of(entry.name)) is not None}
     described = {_folder(entry.name) for entry in entries if _last(entry.name) == "crash.json"}
@@ -168,7 +175,7 @@ def sort(entries: Iterable[Entry]) -> Found:
 
 
 def _home_of(name: str) -> str | None:
-    """The home that a file's place shows, with `/` at its end."""
+    """Return the state directory that a path lies in, with a trailing `/`, or None."""
     for pattern in (_JOURNAL, _CORPUS, _STORED):
         if found := pattern.fullmatch(name):
             return found["home"] or ""
@@ -176,7 +183,7 @@ def _home_of(name: str) -> str | None:
 
 
 def _is_of_a_run(name: str, homes: set[str]) -> bool:
-    """Whether it is what a run or its workers left in a home; what mattered of it is a crash."""
+    """Return whether the file is a leftover of a run, whose crashes are stored separately."""
     starts = itertools.islice(re.finditer(r"(?:^|(?<=/))(?:runs|corpus)/", name), MAX_NESTED)
     return any(name[: start.start()] in homes for start in starts)
 

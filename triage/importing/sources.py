@@ -1,4 +1,4 @@
-"""Opens what a person names: a folder, an archive (also one within another), or a single file."""
+"""Opens the source of an import: a folder, a possibly nested archive, or a single file."""
 
 from __future__ import annotations
 
@@ -22,15 +22,18 @@ from fuzzfarm.triage.importing.names import (
 )
 
 NESTED = 1
-"""Archives are opened within archives so deep: an artifact of CI is a zip around what was kept."""
+"""The depth to which nested archives are opened.
+
+A CI artifact is a zip around the uploaded file.
+"""
 
 
 def check(source: pathlib.Path) -> None:
-    """FarmError when there is nothing at that path, or nothing that can be read."""
+    """Raise FarmError if the path does not exist or cannot be read."""
     try:
         kind = stat.S_IFMT(source.stat().st_mode)
         if kind == stat.S_IFDIR:
-            os.listdir(source)  # noqa: PTH208 - the error that says why
+            os.listdir(source)  # noqa: PTH208 - only its error is needed
         elif kind == stat.S_IFREG:
             source.open("rb").close()
     except (OSError, ValueError) as error:  # ValueError: a NUL in the path
@@ -41,12 +44,12 @@ def check(source: pathlib.Path) -> None:
 
 
 def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused]:
-    """Every file of a source that may matter; `check` it first.
+    """Yield the files of a source that might be imported. Call `check` first.
 
-    A folder's links are not followed; the source itself may be one.
+    Links inside a folder are not followed, but the source itself may be a link.
     """
     label = os.fspath(source)
-    # A crash folder and AFL's `crashes` are known by their own names.
+    # The source's own name matters: it identifies a crash folder, or AFL's `crashes` folder.
     name = source.resolve().name
     file = Entry(name, source.resolve(), label, source.stat().st_mtime)
     if source.is_dir():
@@ -62,7 +65,10 @@ def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused
 def _expanded(
     entries: Iterator[Entry | Refused], unpacker: Unpacker, nested: int, *, packed: bool = False
 ) -> Iterator[Entry | Refused]:
-    """The entries, archives among them replaced by what they hold; `packed`: all are archives."""
+    """Yield the entries, with each archive replaced by its files.
+
+    With `packed`, every entry is treated as an archive.
+    """
     for entry in entries:
         if isinstance(entry, Entry) and is_packed_input(entry.name) and not is_passed(entry.name):
             yield unpacker.inflate(entry)
@@ -77,7 +83,7 @@ def _expanded(
 
 
 def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[Entry | Refused]:
-    """The plain files below a folder; links, pipes and devices are told and left alone."""
+    """Yield the regular files below a folder, and a `Refused` for each link, pipe or device."""
     waiting = [(root, name, label)]
     while waiting:
         folder, name, label = waiting.pop()
@@ -99,13 +105,15 @@ def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[Entry | Refused
                     yield Entry(inner, path, shown, written_s)
                 else:
                     yield Refused(shown, LINK if item.is_symlink() else "a device")
-            except OSError as error:  # it went away meanwhile
+            except OSError as error:  # the file was removed in the meantime
                 yield Refused(shown, error.strerror or type(error).__name__)
 
 
 def _meant(items: list[os.DirEntry[str]]) -> list[os.DirEntry[str]]:
-    """Items that are meant: of a run's folder only the journal, of a crash folder only the crash:
-    what workers leave beside them (links, pipes) is of no interest and need not be told."""
+    """Keep only the event log of a run's folder, and only the crash files of a crash folder.
+
+    Links and pipes that workers left there are thus skipped without a message.
+    """
     names = {item.name for item in items}
     if JOURNAL in names:
         return [item for item in items if item.name == JOURNAL]

@@ -1,4 +1,4 @@
-"""Reads what other homes hold: crashes, journals of runs, inputs of the corpus."""
+"""Reads the crashes, event logs and corpus inputs of other state directories and of exports."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 
 MAX_EXPORT_BYTES = 32 << 20
-"""A larger export is refused: a home, or a zip of it, is read crash by crash."""
+"""The size limit of a JSON export. A state directory has none, as it is read crash by crash."""
 ATTEMPTS = 3
-"""A crash that changes while it is read is read again so often."""
+"""The number of attempts to read a crash, which may be rewritten while it is read."""
 
 
 def crash(files: Mapping[str, Entry], label: str) -> Crash | Refused:
-    """The crash in a folder of another home, given its files by name; its links not followed."""
+    """Read a crash from the files of its folder, without following links."""
     problem: Crash | Refused = Refused(label, "no crash")
     for _ in range(ATTEMPTS):
         try:
@@ -49,11 +49,11 @@ def _content(name: str, entry: Entry) -> bytes:
     except RefusedError as error:
         if name in ("crash.json", "input"):
             raise RefusedError(f"{name}: {error}") from error
-        return b""  # a crash is one without its trace; `input.next` may have become `input`
+        return b""  # the trace is optional, and `input.next` may have become `input`
 
 
 def _folder_name(files: Mapping[str, Entry], content: Mapping[str, bytes]) -> str:
-    """The id by which the crash was kept, also when its folder was given another name."""
+    """Return the ID that the crash was stored under, even if its folder was renamed."""
     for entry in files.values():
         name = entry.name.rpartition("/")[0].rpartition("/")[2]
         if CRASH_FOLDER.fullmatch(name):
@@ -63,15 +63,15 @@ def _folder_name(files: Mapping[str, Entry], content: Mapping[str, bytes]) -> st
 
 
 def _read(content: Mapping[str, bytes], name: str, label: str) -> Crash | Refused:
-    """The crash that these files would be in a folder of that name."""
+    """Parse the contents of a crash folder that is called `name`."""
     found = crash_folder.parse(name, content)
     if isinstance(found, Crash):
-        return merge(found, found)  # every list in its order, whoever wrote it
+        return merge(found, found)  # merging with itself sorts every list
     return Refused(label, found.reason)
 
 
 def exported(entry: Entry) -> Iterator[Crash | Refused] | None:
-    """The crashes in a file of `triage export --format json`; None when it is something else."""
+    """Return the crashes in a `triage export --format json` file; None for any other file."""
     try:
         record = json.loads(entry.content(MAX_EXPORT_BYTES))
     except (RefusedError, ValueError, RecursionError) as error:
@@ -118,7 +118,7 @@ def _reason(error: Exception) -> str:
 
 
 def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
-    """Store a run's journal unless it is known; whether it was new. One that grew is replaced."""
+    """Store a run's event log if it is new or has grown, and return whether it was stored."""
     path = home.run(run) / JOURNAL
     try:
         text = _masked(entry.content())
@@ -143,7 +143,7 @@ def _masked(journal: bytes) -> bytes:
 
 
 def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
-    """Store an input of a corpus unless it is known; whether it was new."""
+    """Store a corpus input unless it is already there, and return whether it was new."""
     target, check, sha256, entry = kept
     path = home.corpus(target, check) / sha256
     if path.exists():

@@ -1,4 +1,4 @@
-"""Archives as streams that cannot be made to take much memory, or to turn in circles."""
+"""Streams for reading untrusted archives with bounded memory and without endless loops."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from fuzzfarm.triage.importing.entry import Budget, RefusedError
 
 CHUNK_BYTES = 64 << 10
 HEADER_BYTES = 1 << 20
-"""The longest header of one tar entry (long names, extended attributes)."""
+"""The size limit of one tar header, including long names and extended attributes."""
 DIRECTORY_BYTES = 20 << 20
-"""The longest directory of a zip: it is read as a whole."""
+"""The size limit of a zip's central directory, which is read into memory at once."""
 LZMA_BYTES = 128 << 20
-"""Memory that unpacking may take; `xz -9` needs half of it."""
+"""The memory limit for decompression. A file from `xz -9` needs half of it."""
 
 
 class Decompressor(Protocol):
-    """What `bz2`, `lzma` and, from Python 3.14 on, zstandard have in common."""
+    """The common interface of the decompressors of `bz2`, `lzma` and zstandard (Python 3.14)."""
 
     @property
     def eof(self) -> bool:
@@ -30,18 +30,18 @@ class Decompressor(Protocol):
 
     @property
     def needs_input(self) -> bool:
-        """Whether nothing more comes without further input."""
+        """Whether more input is needed before there can be more output."""
 
     @property
     def unused_data(self) -> bytes:
-        """What follows the complete stream."""
+        """The bytes after the end of the compressed stream."""
 
     def decompress(self, data: bytes, max_length: int = -1) -> bytes:
-        """The next unpacked bytes."""
+        """Return the next decompressed bytes."""
 
 
 class Unpacked:
-    """The unpacked bytes of one or more compressed streams, in small pieces."""
+    """A reader that decompresses one or more concatenated streams in small chunks."""
 
     def __init__(self, file: IO[bytes], make: Callable[[], Decompressor]) -> None:
         self._file = file
@@ -49,7 +49,7 @@ class Unpacked:
         self._decompressor = make()
 
     def read(self, size: int) -> bytes:
-        """At most so many bytes; fewer than asked for are not the end, none are."""
+        """Return at most `size` bytes. Only an empty result means the end of the data."""
         while True:
             unpacker, data = self._decompressor, b""
             if unpacker.eof:
@@ -64,7 +64,7 @@ class Unpacked:
 
 
 def unpacked(file: IO[bytes]) -> Callable[[int], bytes]:
-    """How to read what is packed in the file, by its first bytes; as it is when nothing is."""
+    """Return a read function for the file that decompresses it if its magic bytes call for it."""
     magic = file.read(6)
     file.seek(0)
     if magic.startswith(b"\x1f\x8b"):
@@ -91,9 +91,9 @@ def _zstd() -> Callable[[], Decompressor]:
 
 
 class Forward:
-    """A stream that is read and skipped, never rewound nor read whole: what `tarfile` gets.
+    """A forward-only stream for `tarfile` that rejects large reads.
 
-    All that passes is taken from the budget, also what is skipped.
+    All bytes count against the budget, including skipped ones.
     """
 
     def __init__(self, read: Callable[[int], bytes], budget: Budget) -> None:
@@ -101,10 +101,10 @@ class Forward:
         self._budget = budget
         self._at = 0
         self.last = b""
-        """What was read last; at the end of a complete tar, an empty block."""
+        """The bytes of the last read. At the end of a complete tar, this is a block of zeros."""
 
     def read(self, size: int = -1) -> bytes:
-        """The next `size` bytes, fewer only at the end."""
+        """Return the next `size` bytes, or fewer at the end."""
         if not 0 <= size <= HEADER_BYTES:
             raise RefusedError("a header in it is too long")
         pieces: list[bytes] = []
@@ -117,7 +117,7 @@ class Forward:
         return self.last
 
     def seek(self, position: int, _whence: int = 0) -> int:
-        """Skip forward to so many bytes from the start."""
+        """Skip forward to the absolute offset `position`."""
         if position < self._at:
             raise RefusedError("its headers contradict each other")
         while self._at < position and self.read(min(position - self._at, CHUNK_BYTES)):
@@ -125,16 +125,17 @@ class Forward:
         return self._at
 
     def tell(self) -> int:
-        """Bytes passed so far."""
+        """Return the current offset."""
         return self._at
 
 
 class Directory(io.FileIO):
-    """A file that refuses to be read in big pieces: what `zipfile` gets, for it reads a zip's
-    directory whole."""
+    """A file for `zipfile` that rejects large reads, because `zipfile` reads the central directory
+    at once.
+    """
 
     def read(self, size: int | None = -1) -> bytes:
-        """The next bytes, at most `size`; none at the end."""
+        """Return at most `size` bytes, or no bytes at the end."""
         if size is None or size < 0:
             at = self.tell()
             size = max(self.seek(0, io.SEEK_END) - at, 0)

@@ -1,1 +1,1 @@
-"""Makes the input of a crash small without changing it into another crash."""
+"""Minimizes the input of a crash without turning it into a different crash."""

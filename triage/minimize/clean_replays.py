@@ -1,4 +1,4 @@
-"""Clean processes for one job: the only thing that makes a reduction's result count."""
+"""Replays inputs in fresh processes. A minimized input counts only if it fails in one."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.harness.protocol.outlines import Outline
 
 
 class Clean:
-    """Replays inputs of one job, several at once. Close it at the end."""
+    """The fresh-process replayers of one job, which can run in parallel. Close it after use."""
 
     def __init__(self, job: Job, folder: pathlib.Path) -> None:
         self._job = job
@@ -20,17 +20,21 @@ class Clean:
         self._replayers: list[Replayer] = []
 
     def run(self, data: bytes) -> Outcome:
-        """How one execution of `data` ends; FarmError when it cannot take place."""
+        """Run `data` once and return the outcome; raise FarmError if it cannot be run."""
         return self._replayer(0).run(data)
 
     def outline(self, data: bytes, spare: bool) -> Outline:
-        """The steps or lists of a test case, as one execution shows them; spare steps if asked."""
+        """Run a test case once and return its steps or lists; with `spare`, alternative steps
+        too."""
         return self._replayer(0).outline(data, spare=spare)
 
     def repeat(
         self, data: bytes, times: int, at_once: int, stop: Callable[[], bool]
     ) -> Sequence[Outcome]:
-        """The outcomes of so many executions, fewer when it is time to stop, one at least."""
+        """Run `data` `times` times and return the outcomes.
+
+        After the first group of `at_once` replays, `stop` can end the series early.
+        """
         outcomes: list[Outcome] = []
         while len(outcomes) < times and not (outcomes and stop()):
             group = [self._replayer(place) for place in range(min(at_once, times - len(outcomes)))]
@@ -40,7 +44,7 @@ class Clean:
         return outcomes
 
     def close(self) -> None:
-        """End all processes."""
+        """Stop all processes."""
         for replayer in self._replayers:
             replayer.close()
         self._replayers.clear()

@@ -1,8 +1,8 @@
-"""Minimizes an input of one job: proves that it fails, makes it small, proves that it still does.
+"""Minimizes an input of one job, and confirms the failure in fresh processes before and after.
 
-Candidates run in one process as long as that tells the truth; a result that does not hold in a
-clean process is dropped, and from then on each candidate has a process of its own. No home is
-needed: `minimize_job` takes a job and bytes, and returns a `Result`.
+For speed, candidates first share one process. If a result then does not fail in a fresh process, it
+is discarded, and each later candidate gets its own process. No state directory is needed:
+`minimize_job` takes a job and bytes, and returns a `Result`.
 """
 
 from __future__ import annotations
@@ -36,40 +36,42 @@ if TYPE_CHECKING:
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 
 TRIES = 3
-"""Replays of the original before it is said not to fail."""
+"""The number of replays after which the original input counts as not failing."""
 REPLAYS = 10
-"""Replays of the result."""
+"""The number of replays of the minimized input."""
 SHORT_HANG_S = 0.1
-"""CPU seconds that count as a hang at the least, while a hang is made small."""
+"""The lowest CPU limit, in seconds, that stands in for a hang while a hang is minimized."""
 FAST_HANG_S = 1.0
-"""CPU seconds that a candidate may use when the crash is no hang."""
+"""The CPU seconds that a candidate may use if the crash is not a hang."""
 SURELY = 1.25
-"""A hang that only just exceeds the check's limit would not be one everywhere."""
+"""The factor by which a minimized hang must exceed the time limit, to hang on other machines
+too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Options:
-    """How long to reduce (wall seconds, replays included), on how many cores."""
+    """The settings of a minimization. `seconds` is wall-clock time and includes the replays."""
 
     seconds: float = 60.0
     parallel: int = dataclasses.field(default_factory=lambda: len(os.sched_getaffinity(0)))
     replays: int = REPLAYS
-    """Number of replays of the result."""
+    """The number of replays of the minimized input."""
     resume: bytes | None = None
-    """What an earlier call had reached; it goes on from there if that still holds."""
+    """The result of an earlier, unfinished call. Minimization resumes from it if it still fails."""
     splits: tuple[str, ...] = ()
-    """Texts by which persons told parts of this crash from the rest: its parts are other crashes.
-    """
+    """The `triage split` texts of this crash. The parts that they split off are other crashes."""
     by_kind: bool = False
-    """Whether any failure of the same kind will do: where the subject has one bug only, another
-    symptom of it may need less."""
+    """Whether any failure of the same kind is accepted.
+
+    If the subject has only one bug, another symptom of that bug may have a smaller input.
+    """
     clock: Callable[[], float] = time.monotonic
-    """What the seconds are counted on."""
+    """The clock that measures `seconds`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Other:
-    """Another crash that was met on the way, as a clean process showed it."""
+    """A different crash that a candidate triggered, confirmed in a fresh process."""
 
     data: bytes
     fingerprint: str
@@ -78,10 +80,10 @@ class Other:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """What became of an input: `failed` of `tries` clean replays of `data` showed the crash.
+    """The result of a minimization: `failed` of `tries` fresh replays of `data` showed the crash.
 
-    `failure` is what they showed (something else when `failed` is 0); None: nothing.
-    `complete`: nothing can be made smaller any more; else time ran out, or the user stopped it.
+    `failure` is the failure of those replays, or None if all passed. If `failed` is 0, it is a
+    different failure. `complete` is false if the time limit or the user stopped the minimization.
     """
 
     data: bytes
@@ -98,13 +100,13 @@ class Result:
 
     @property
     def reproducible(self) -> bool:
-        """Whether the original failed at all, so that there was something to do."""
+        """Whether a replay showed the crash."""
         return self.failed > 0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Progress:
-    """Where a reduction stands: its smallest candidate so far, and what it took."""
+    """The smallest candidate so far, and the executions and seconds spent."""
 
     data: bytes
     executions: int
@@ -123,10 +125,10 @@ def minimize_job(
     options: Options | None = None,
     tell: Tell = lambda _: None,
 ) -> Result:
-    """The smallest input that fails as `data` does, with `fingerprint` (None: whatever it shows).
+    """Find the smallest input that fails with `fingerprint`, or else in the same way as `data`.
 
-    `folder` is scratch, of this call alone. Ctrl-C ends it early with what was reached so far.
-    FarmError when the job cannot run.
+    `folder` is a scratch folder for this call alone. Ctrl-C ends the search early with the best
+    input so far. Raise FarmError if the job cannot run.
     """
     if len(data) > CAPACITY // 4:
         raise FarmError(f"the input has {len(data)} bytes: at most {CAPACITY // 4} can be reduced")
@@ -136,7 +138,7 @@ def minimize_job(
 
 
 class _Work:
-    """One reduction: its processes, its clock, and what is known for sure."""
+    """One minimization, with its processes, its clock and its smallest confirmed input."""
 
     def __init__(
         self,
@@ -161,10 +163,10 @@ class _Work:
         self._want = Want(splits=options.splits, by_kind=options.by_kind)
         self._wanted = ""
         self._sure = b""
-        """The smallest input that failed in a clean process."""
+        """The smallest input that failed in a fresh process."""
 
     def run(self, data: bytes, fingerprint: str | None) -> Result:
-        self._pool.start()  # it gets ready while the original is tried
+        self._pool.start()  # the pool starts up while the original input is replayed
         outcomes = self._prove(data, fingerprint)
         last = outcomes[-1]
         mark = self._mark(last)
@@ -172,7 +174,7 @@ class _Work:
         if last.failure is None or mark != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
-        # An outline costs an execution, which for a hang is its whole time limit.
+        # An outline costs one execution, which for a hang takes the whole time limit.
         outline = None if last.failure.kind in ("hang", "death") else self._clean.outline
         order = self._read(input_sequences.split(data), outline)
         resume = self._options.resume
@@ -198,7 +200,7 @@ class _Work:
         return self._result(data, self._sure, replays, complete=complete, interrupted=interrupted)
 
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
-        """Choose the passes that suit the inputs; their order, where that is one of its own."""
+        """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
         cases = _cases(self._job.usual_engine.inputs, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
         order = None if cases is None else cases.order
@@ -209,7 +211,7 @@ class _Work:
         return row.order
 
     def _prove(self, data: bytes, fingerprint: str | None) -> list[Outcome]:
-        """Outcomes in clean processes up to the first that is the crash, or all."""
+        """Replay the input in fresh processes until the crash occurs, at most `TRIES` times."""
         outcomes: list[Outcome] = []
         for _ in range(TRIES):
             outcomes.append(self._clean.run(data))
@@ -219,27 +221,29 @@ class _Work:
         return outcomes
 
     def _reduce(self, search: Search, kind: str) -> bool:
-        """Whether nothing can be made smaller any more. Leaves what holds in `_sure`."""
+        """Reduce the input, leave the confirmed result in `_sure`, and return whether it
+        finished."""
         want = dataclasses.replace(self._want, fingerprint=self._wanted)
         alone = (
             len(input_sequences.split(self._sure)) > 1
-        )  # what others left behind would count as well
+        )  # in a shared process, state from earlier candidates would affect the result
         for way in _ways(kind, want, self._check.timeout_s):
             if alone and not way.apart:
                 continue
             self._pool.way = way
             search.restart(self._sure)
             if self._pool.find(iter([self._sure]), True) is None:
-                continue  # it does not fail this way of running it
+                continue  # the input does not fail in this execution mode
             if self._reduce_in(search, slow=kind == "hang"):
                 return True
         return False
 
     def _reduce_in(self, search: Search, *, slow: bool) -> bool:
-        """Reduce by one way of running candidates; False when what it says does not hold.
+        """Reduce in the pool's current execution mode; return False if a result is not confirmed.
 
-        What takes long to prove (`slow`) is proved after the first pass that did something, to
-        know soon, and at the end; anything else after every cycle.
+        A result is confirmed in a fresh process after every cycle of passes. If that is `slow`, it
+        is confirmed only after the first successful pass, to detect a problem early, and at the
+        end.
         """
         trusted = changed = False
         while changed or not trusted:
@@ -258,7 +262,7 @@ class _Work:
         return True
 
     def _holds(self, data: bytes) -> bool:
-        """Whether the input fails in a clean process; then it is the one that is kept."""
+        """Return whether the input fails in a fresh process, and if so keep it as the result."""
         if self._mark(self._clean.run(data)) != self._wanted:
             return False
         self._sure = data
@@ -268,7 +272,7 @@ class _Work:
         self._tell(Progress(data, self._pool.executions, self._clock() - self._began_s))
 
     def _reserve_s(self, failure: Failure) -> float:
-        """Seconds to keep for proving the result: hangs take long, each its full time."""
+        """Return the seconds to reserve for the final replays. Each hang takes its full limit."""
         if failure.kind != "hang":
             return min(1.0, self._options.seconds / 3)
         rounds = 1 - -self._options.replays // self._options.parallel
@@ -304,7 +308,7 @@ class _Work:
         return None if failure is None else self._want.name_of(failure, self._own)
 
     def _others(self) -> Iterator[Other]:
-        """Other crashes that were met, as far as clean processes show them too."""
+        """Yield the other crashes that candidates triggered and that a fresh process confirms."""
         known = {self._wanted}
         for data in sorted(self._pool.others.values(), key=lambda data: (len(data), data)):
             if self._clock() > self._began_s + self._options.seconds:
@@ -317,7 +321,7 @@ class _Work:
 
 
 def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:
-    """Ways of running candidates, from the fastest to the truest."""
+    """Yield the execution modes for candidates, from the fastest to the most faithful."""
     quick = dataclasses.replace(want, measure=False)
     limit_s = min(FAST_HANG_S, timeout_s)
     if kind == "hang":
@@ -357,10 +361,10 @@ def _cases(inputs: InputFormat, data: bytes, outline: Outlines | None) -> Cases 
 
 
 def _hints(job: Job) -> Hints:
-    """Words of the job's dictionary, and the target's own idea of what a piece is."""
+    """Return the job's dictionary words and the check's own tokenizer, if it has one."""
     selected = job.selected
     known: set[bytes] = set()
-    with contextlib.suppress(FarmError):  # it is a help, not a need
+    with contextlib.suppress(FarmError):  # the dictionary is optional
         known.update(dictionaries.read(job.dictionary) if job.dictionary is not None else ())
     words = tuple(sorted(known, key=lambda word: (-len(word), word)))
     if job.inputs.tokens is None:

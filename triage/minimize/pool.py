@@ -1,7 +1,7 @@
-"""A judge that tries candidates in child processes: many at a time, on all cores, in order.
+"""A `Judge` that runs candidates in parallel child processes.
 
-Candidates are handed out in small batches; the answer is always that of the first in order, however
-many processes there are and whichever is the fastest.
+Candidates are handed out in small batches. The answer is always the first match in the order of the
+candidates, so it does not depend on the number or speed of the processes.
 """
 
 from __future__ import annotations
@@ -36,22 +36,25 @@ from fuzzfarm.triage.minimize.problem import LOOKAHEAD, LOOKAHEAD_BYTES
 from fuzzfarm.triage.minimize.search import TimeIsUp
 
 FIRST_BATCH = 4
-"""Candidates of the first batch of a row; each further one has twice as many."""
+"""The size of the first batch of a search. Each further batch may be twice as large."""
 BATCH_S = 0.004
-"""Seconds that a batch should take."""
+"""The target duration of a batch, in seconds."""
 MAX_BATCH = 512
 MAX_BATCH_BYTES = 1 << 20
 MAX_OTHERS = 20
-"""Other crashes met on the way that are remembered, each with its smallest input."""
+"""The most other crashes that are remembered, each with its smallest input."""
 MORE_AFTER_S = 0.3
-"""Seconds of trying after which a second process and more are worth their start."""
+"""The seconds of minimization after which it is worth starting more processes."""
 MAX_DEATHS = 3
-"""Number of times that a child (not a candidate) may end unasked."""
+"""The most unexpected exits of child processes that are tolerated.
+
+Crashing candidates do not count.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Way:
-    """What candidates have to show, and whether each runs in a clean process (`apart`)."""
+    """An execution mode: the wanted failure, and whether each candidate runs in a fresh process."""
 
     want: Want
     apart: bool
@@ -69,7 +72,7 @@ class _Batch:
 
 
 class _Row:
-    """The cases of one `find`: cut into batches, answered in order."""
+    """The candidates of one `find` call, split into batches whose results are used in order."""
 
     def __init__(self, cases: Iterator[bytes], until: bool, numbers: Iterator[int]) -> None:
         self._cases = cases
@@ -83,11 +86,12 @@ class _Row:
 
     @property
     def over(self) -> bool:
-        """Whether there is nothing left to wait for."""
+        """Whether all candidates have been handed out and answered."""
         return self._at_end and not self._waiting
 
     def take(self, rate: float) -> _Batch | None:
-        """The next batch for a child that tries so many a second; None: none now."""
+        """Return the next batch for a child that runs `rate` candidates a second, or None for
+        now."""
         if self._orphans:
             return self._orphans.pop(0)
         ahead = sum(len(batch.cases) for batch in self._waiting)
@@ -112,12 +116,12 @@ class _Row:
         return batch
 
     def give_back(self, batch: _Batch) -> None:
-        """Nobody tried it after all."""
+        """Queue a batch again because its child process died."""
         if batch in self._waiting:
             self._orphans.append(batch)
 
     def found(self) -> int | None:
-        """The answer, once all cases before it are answered too."""
+        """Return the index of the first match, once all candidates before it are answered."""
         while self._waiting and self._waiting[0].done:
             batch = self._waiting.popleft()
             if batch.found is not None:
@@ -127,7 +131,7 @@ class _Row:
 
 
 class _Child:
-    """One child process and the batch that it is at."""
+    """One child process and the batch that it is running."""
 
     def __init__(self, program: Program, spec: Spec) -> None:
         folder = pathlib.Path(spec.folder)
@@ -142,7 +146,7 @@ class _Child:
         self._way: Way | None = None
 
     def give(self, batch: _Batch, way: Way) -> None:
-        """Let it try a batch. Only when it has none."""
+        """Send a batch to the child, which must be idle."""
         orders: list[bytes] = []
         if way != self._way:
             text = json.dumps(dataclasses.asdict(way.want)).encode()
@@ -158,17 +162,17 @@ class _Child:
         self.worker.request_bytes(b"".join((*orders, lengths, *batch.cases)))
 
     def cancel_below(self, number: int) -> None:
-        """Batches of a smaller number need not be finished."""
+        """Let the child abandon any batch with a lower number."""
         struct.pack_into("<Q", self._map, 0, number)
 
     def close(self) -> None:
-        """End it."""
+        """Stop the child process."""
         self.worker.close()
         self._map.close()
 
 
 class Pool:
-    """Children that try candidates for one job; a `Judge`. Close it at the end."""
+    """A `Judge` whose child processes run the candidates of one job. Close it after use."""
 
     def __init__(
         self,
@@ -187,21 +191,21 @@ class Pool:
         self._rate = 1000.0
         self.way = Way(Want(), apart=True)
         self.until_s = float("inf")
-        """On the clock: when `find` gives up."""
+        """The time on the clock at which `find` gives up."""
         self.executions = 0
-        """Candidates that were tried."""
+        """The number of candidates that were run."""
         self.others: dict[str, bytes] = {}
-        """Other fingerprints that were met: the smallest input of each."""
+        """The smallest input for each other fingerprint that a candidate has shown."""
 
     def start(self) -> None:
-        """Start a child now, to have it ready when it is needed."""
+        """Start a child process now, so that it is ready when it is needed."""
         spec = dataclasses.replace(
             self._spec, folder=f"{self._spec.folder}/{len(self._children)}-{self._deaths}"
         )
         self._children.append(_Child(self._make_program(), spec))
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
-        """Index of the first wanted case; None: there is none."""
+        """Return the index of the first case whose verdict is `wanted`, or None."""
         row = _Row(cases, wanted, self._numbers)
         while True:
             self._give(row)
@@ -214,13 +218,13 @@ class Pool:
             self._listen(row)
 
     def close(self) -> None:
-        """End all children."""
+        """Stop all child processes."""
         for child in self._children:
             child.close()
         self._children.clear()
 
     def _give(self, row: _Row) -> None:
-        """Hand out batches to all that are free; more children once it takes long."""
+        """Send a batch to each idle child, and start another child if the work takes long."""
         now_s = self._clock()
         missing = not self._children or (
             self._began_s is not None
@@ -240,7 +244,7 @@ class Pool:
             child.give(batch, self.way)
 
     def _listen(self, row: _Row) -> None:
-        """Wait until a child says something, and take what all say."""
+        """Wait for a message from a child, and handle all messages and exits."""
         left_s = self.until_s - self._clock()
         if left_s <= 0:
             self._cancel()
@@ -286,7 +290,8 @@ class Pool:
             self.others[mark] = data
 
     def _bury(self, child: _Child, code: int, row: _Row) -> None:
-        """A child is gone that no candidate killed: another one begins its batch again."""
+        """Handle a child's unexpected exit: queue its batch again, or raise after too many
+        exits."""
         self._deaths += 1
         log = child.worker.folder / "log.txt"
         said = log.read_text(encoding="utf-8", errors="replace")[-500:].strip()

@@ -1,10 +1,10 @@
-"""What a reduction is made of: a problem, passes that work on it, and formats to see it through.
+"""The building blocks of minimization: a problem, passes that reduce it, and formats.
 
-A `Problem` holds the smallest test case known so far and says of any other whether it is
-interesting: whether it still shows the same crash. A *pass* is a function `(problem) -> None` that
-proposes smaller cases. A `Format` turns a case into another shape and back (bytes into lines), and
-`compose` lets a pass for that shape work on the original problem. Nothing here knows of files,
-processes, time or a user. Pure; standard library only.
+A `Problem` holds the smallest known test case and decides whether another case is interesting,
+which means that it shows the same crash. A pass is a function `(problem) -> None` that proposes
+smaller cases. A `Format` converts a case to another shape and back, such as bytes to lines, and
+`compose` applies a pass for that shape to the original problem. This module does no I/O and uses
+only the standard library.
 """
 
 from __future__ import annotations
@@ -19,71 +19,79 @@ S = TypeVar("S")
 
 
 class Problem(Protocol[T]):
-    """A test case to make smaller. A case is only ever adopted if it is interesting *and* smaller
-    than `current`, so a pass may propose anything, in any number."""
+    """A test case to be reduced.
+
+    A candidate is adopted only if it is interesting and smaller than `current`, so a pass may
+    propose any candidates, in any number.
+    """
 
     @property
     def current(self) -> T:
         """The smallest interesting case known."""
 
     def sort_key(self, case: T) -> Any:
-        """Orders cases totally, smaller first: by size, then by content (shortlex)."""
+        """Return a key that orders cases by size and then by content (shortlex)."""
 
     def size(self, case: T) -> int:
-        """Bytes of the input that the case stands for."""
+        """Return the size in bytes of the input that the case stands for."""
 
     def first(self, cases: Iterable[T]) -> int | None:
-        """Adopt the first of `cases` that is interesting and smaller; its index, or None.
+        """Adopt the first of `cases` that is interesting and smaller; return its index, or None.
 
-        Cases are taken lazily and judged many at a time, beyond the first hit too, but the answer
-        is always that of one after the other. This is the way to propose: one at a time is slow.
+        Cases are consumed lazily and tested in batches, possibly beyond the first match, but the
+        result equals that of testing them in order. Prefer this to testing one case at a time,
+        which is slow.
         """
 
     def every(self, cases: Iterable[T]) -> int:
-        """Adopt the last of `cases` before the first that is not interesting and smaller; says how
-        many there were before that one. For steps that grow: delete 1, 2, 4, 8…"""
+        """Adopt cases for as long as they are interesting and smaller, and return their number.
+
+        This suits steps that grow, such as deleting 1, 2, 4 and then 8 elements.
+        """
 
     def is_interesting(self, case: T) -> bool:
-        """`first` of one case: whether it was adopted."""
+        """Adopt the case if it is interesting and smaller, and return whether it was adopted."""
 
 
 Pass = Callable[[Problem[T]], None]
-"""Proposes smaller cases until it has no more ideas; repeated as long as anything changes."""
+"""A function that proposes smaller cases. Passes are repeated until none makes progress."""
 
 
 class Format(Protocol[T, S]):
-    """Another shape of a case, which passes for that shape can work on."""
+    """A conversion of a case to another shape, on which passes for that shape can work."""
 
     @property
     def name(self) -> str:
-        """One word, for people."""
+        """A one-word name for display."""
 
     def parse(self, case: T) -> S:
-        """The case in this shape; ValueError when it has none."""
+        """Return the case in this shape; raise ValueError if it is not in this format."""
 
     def dumps(self, shape: S) -> T:
-        """The case that has this shape; ValueError when there is none. `dumps(parse(case))` need
-        not be `case` itself, only what the shape can express."""
+        """Return the case that has this shape; raise ValueError if there is none.
+
+        `dumps(parse(case))` may differ from `case` in details that the shape does not express.
+        """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Hints:
-    """What is known of the input's language beforehand."""
+    """Prior knowledge about the language of the input."""
 
     tokens: tuple[bytes, ...] = ()
-    """Words of the check's dictionary."""
+    """The words of the check's dictionary."""
     split: Callable[[bytes], list[bytes]] | None = None
-    """The target's own splitter (`Fuzz.tokens`): pieces that join to the input."""
+    """The check's own tokenizer (`Fuzz.tokens`), whose pieces concatenate to the input."""
 
 
 LOOKAHEAD = 4096
-"""Most cases that a problem takes beyond the one that it answers with."""
+"""The most cases that a problem may consume beyond the one whose index it returns."""
 LOOKAHEAD_BYTES = 8 << 20
-"""Their bytes, at most."""
+"""The maximum total size of those extra cases."""
 
 
 class Recent(Generic[T]):
-    """The last things of a long row, by their number, counted from 0."""
+    """The most recent items of a long stream, accessible by their index from 0."""
 
     def __init__(self) -> None:
         self._kept: collections.deque[tuple[T, int]] = collections.deque()
@@ -91,7 +99,7 @@ class Recent(Generic[T]):
         self.count = 0
 
     def add(self, thing: T, size_bytes: int) -> None:
-        """The next one."""
+        """Append an item, and drop the oldest items that exceed the limits."""
         self._kept.append((thing, size_bytes))
         self._bytes += size_bytes
         self.count += 1
@@ -99,16 +107,16 @@ class Recent(Generic[T]):
             self._bytes -= self._kept.popleft()[1]
 
     def get(self, number: int) -> T | None:
-        """None when that was too long ago."""
+        """Return the item with this index, or None if it has been dropped."""
         at = number - (self.count - len(self._kept))
         return self._kept[at][0] if at >= 0 else None
 
 
 class View(Generic[T, S]):
-    """A problem seen through a format: its cases are shapes, its order that of the original."""
+    """A problem seen through a format. Its cases are shapes, ordered like the original cases."""
 
     def __init__(self, problem: Problem[T], format_: Format[T, S]) -> None:
-        """ValueError when the current case does not have this shape."""
+        """Raise ValueError if the problem's current case is not in this format."""
         self._problem = problem
         self._format = format_
         self._current = format_.parse(problem.current)
@@ -119,16 +127,18 @@ class View(Generic[T, S]):
         return self._current
 
     def sort_key(self, case: S) -> Any:
-        """The order of the original problem."""
+        """Return the sort key of the original case."""
         return self._problem.sort_key(self._format.dumps(case))
 
     def size(self, case: S) -> int:
-        """Bytes of the original case."""
+        """Return the size in bytes of the original case."""
         return self._problem.size(self._format.dumps(case))
 
     def first(self, cases: Iterable[S]) -> int | None:
-        """Adopt the first shape that is interesting and smaller; its index, or None. Shapes that no
-        case has are passed over."""
+        """Adopt the first shape that is interesting and smaller; return its index, or None.
+
+        Shapes that the format cannot serialize are skipped.
+        """
         shapes = _Shapes(self._problem, self._format, cases)
         found = self._problem.first(shapes)
         if found is None:
@@ -137,8 +147,7 @@ class View(Generic[T, S]):
         return index
 
     def every(self, cases: Iterable[S]) -> int:
-        """Adopt the last shape before the first that is not interesting and smaller, or that no
-        case has; how many there were before that one."""
+        """Adopt shapes for as long as they are valid, interesting and smaller; return how many."""
         shapes = _Shapes(self._problem, self._format, cases, ends=True)
         count = self._problem.every(shapes)
         if count:
@@ -146,17 +155,17 @@ class View(Generic[T, S]):
         return count
 
     def is_interesting(self, case: S) -> bool:
-        """Whether it was adopted."""
+        """Adopt the shape if it is interesting and smaller, and return whether it was adopted."""
         return self.first((case,)) is not None
 
     def _adopted(self, shapes: _Shapes[T, S], number: int) -> tuple[int, S]:
         kept = shapes.recent.get(number)
-        # It was long ago only if thousands of cases that were tried before lay in between.
+        # The shape is missing only if thousands of already tested cases were skipped after it.
         return kept if kept is not None else (number, self._format.parse(self._problem.current))
 
 
 class _Shapes(Generic[T, S]):
-    """Shapes on their way to be judged, remembered with the index that they had."""
+    """An iterator that serializes shapes for testing, and remembers each with its index."""
 
     def __init__(
         self, problem: Problem[T], format_: Format[T, S], shapes: Iterable[S], ends: bool = False
@@ -180,8 +189,10 @@ class _Shapes(Generic[T, S]):
 
 
 def compose(format_: Format[T, S], pass_: Pass[S]) -> Pass[T]:
-    """`pass_`, made for one shape, as a pass for the original cases: it does nothing when the
-    current case does not have that shape."""
+    """Return a pass that applies `pass_` to a problem seen through `format_`.
+
+    The new pass does nothing if the current case is not in that format.
+    """
 
     def composed(problem: Problem[T]) -> None:
         try:

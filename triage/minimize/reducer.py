@@ -1,7 +1,6 @@
-"""The order of passes, and repeating them until none of them changes anything.
+"""Defines the order of the passes, and repeats them until none makes progress.
 
-What passes propose is small steps; a case that no pass can make smaller is the result. From it not
-one byte can be left out.
+The result is a case that no pass can reduce. In particular, no single byte can be removed from it.
 """
 
 from __future__ import annotations
@@ -21,7 +20,8 @@ from fuzzfarm.triage.minimize.problem import Hints, Pass, Problem
 
 
 def passes(hints: Hints) -> tuple[Pass[bytes], ...]:
-    """All passes, coarse to fine: structure goes before bytes, and fewer before simpler."""
+    """Return all passes, from coarse to fine: structure before bytes, removal before
+    simplifying."""
     return (
         cut_tail,
         cut_head,
@@ -40,7 +40,10 @@ def passes(hints: Hints) -> tuple[Pass[bytes], ...]:
 
 
 def reduce(problem: Problem[bytes], all_passes: Sequence[Pass[bytes]]) -> bytes:
-    """Repeat the passes until nothing changes; what is left. TimeIsUp comes from the judge."""
+    """Repeat the passes until nothing changes, and return the result.
+
+    The judge may raise TimeIsUp.
+    """
     while True:
         before = problem.current
         for pass_ in all_passes:

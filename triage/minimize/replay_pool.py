@@ -35,7 +35,7 @@ class ReplayPool:
         """The smallest input of each other crash that a candidate has shown."""
 
     def start(self) -> None:
-        """Get ready for the first candidate."""
+        """Prepare a process for the first candidate."""
         self._replayers[0].prepare()
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
@@ -52,7 +52,7 @@ class ReplayPool:
         return None
 
     def close(self) -> None:
-        """End all processes."""
+        """Stop all processes."""
         for replayer in self._replayers:
             replayer.close()
 

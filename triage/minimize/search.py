@@ -1,6 +1,6 @@
-"""The problem of making bytes small: shortlex order, memory of what was tried, one judge.
+"""The `Problem` for bytes: it orders candidates, skips those already tried, and asks a `Judge`.
 
-The judge alone knows how a candidate is tried. Pure; standard library only.
+Only the judge knows how to run a candidate. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ from typing import Any, Protocol
 from fuzzfarm.triage.minimize.problem import Recent
 
 MAX_TRIED = 500_000
-"""Candidates remembered as not interesting; then it is begun anew."""
+"""The most uninteresting candidates that are remembered before the set is cleared."""
 
 
 def _ranks() -> bytes:
-    """A translation that orders bytes by how simple they look: `0` first, then what can be read."""
+    """Return a table that ranks bytes by simplicity: `0` first, then other printable characters."""
     digits, lower, upper = b"0123456789", bytes(range(97, 123)), bytes(range(65, 91))
     first = digits + lower + upper + b" \n"
     rest = [byte for byte in range(33, 127) if byte not in first]
@@ -27,38 +27,39 @@ def _ranks() -> bytes:
 
 
 RANKS = _ranks()
-"""Rank of each byte value; 0 is the simplest, `0`."""
+"""The rank of each byte value. The character `0` is the simplest and has rank 0."""
 
 
 def shortlex(case: bytes) -> tuple[int, bytes]:
-    """The order of inputs that are read by people: shorter first, then what looks simpler."""
+    """Return a sort key that puts shorter inputs first, and then those with simpler bytes."""
     return len(case), case.translate(RANKS)
 
 
 class TimeIsUp(Exception):
-    """The time limit of the reduction is over; what was reached so far stands."""
+    """The time limit of the minimization has expired. The best input so far remains valid."""
 
 
 class Judge(Protocol):
-    """Says of candidates whether they show the crash."""
+    """An object that runs candidates to see whether they show the crash."""
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
-        """Index of the first case whose verdict is `wanted`; TimeIsUp when there is no time.
+        """Return the index of the first case whose verdict is `wanted`, or None.
 
-        May take up to `LOOKAHEAD` cases of `LOOKAHEAD_BYTES` beyond that one.
+        Raise TimeIsUp at the time limit. The judge may consume up to `LOOKAHEAD` further cases, of
+        `LOOKAHEAD_BYTES` in total.
         """
 
 
 class Calling:
-    """A judge that calls a function in this process."""
+    """A `Judge` that calls a predicate in this process."""
 
     def __init__(self, shows: Callable[[bytes], bool]) -> None:
         self._shows = shows
         self.executions = 0
-        """Candidates that were tried."""
+        """The number of candidates that were run."""
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
-        """Index of the first wanted case, tried one after the other."""
+        """Return the index of the first case whose verdict is `wanted`, or None."""
         for index, case in enumerate(cases):
             self.executions += 1
             if self._shows(case) == wanted:
@@ -69,7 +70,7 @@ class Calling:
 class Search:
     """A `Problem` over bytes. `adopted` is called with every case that becomes the current one.
 
-    `order` gives the keys by which cases are smaller than others, and None for what is no case.
+    `order`, if given, returns the sort key of a case, or None for an invalid case.
     """
 
     def __init__(
@@ -91,16 +92,15 @@ class Search:
         return self._current
 
     def sort_key(self, case: bytes) -> Any:
-        """Key to order cases by: that of `order`, if one is given; else shortlex, with bytes
-        ordered by `RANKS`."""
+        """Return the key from `order` if there is one, and otherwise the shortlex key."""
         return shortlex(case) if self._order is None else self._order(case)
 
     def size(self, case: bytes) -> int:
-        """Bytes."""
+        """Return the length of the case."""
         return len(case)
 
     def first(self, cases: Iterable[bytes]) -> int | None:
-        """Adopt the first of `cases` that is interesting and smaller; its index, or None."""
+        """Adopt the first of `cases` that is interesting and smaller; return its index, or None."""
         asked = _Asked(cases, self._is_new)
         found = self._judge.find(iter(asked), True)
         self._remember(asked.marks[:found])
@@ -113,8 +113,7 @@ class Search:
         return index
 
     def every(self, cases: Iterable[bytes]) -> int:
-        """Adopt the last of `cases` before the first that is not interesting and smaller; how many
-        there were before that one."""
+        """Adopt cases for as long as they are interesting and smaller, and return their number."""
         asked = _Asked(cases, self._is_new, ends=True)
         found = self._judge.find(iter(asked), False)
         if found is not None:
@@ -127,11 +126,11 @@ class Search:
         return count
 
     def is_interesting(self, case: bytes) -> bool:
-        """Whether `case` was adopted, as interesting and smaller."""
+        """Adopt the case if it is interesting and smaller, and return whether it was adopted."""
         return self.first((case,)) is not None
 
     def restart(self, data: bytes) -> None:
-        """Go back to a case that is interesting for sure, and believe no verdict so far."""
+        """Go back to a confirmed case, and forget all earlier verdicts."""
         self._tried.clear()
         self._current = data
 
@@ -145,7 +144,7 @@ class Search:
         self._tried.update(marks)
 
     def _is_new(self, case: bytes, mark: int) -> bool:
-        """Whether the case is smaller than the current one and was not tried yet."""
+        """Return whether the case is smaller than the current one and has not been tried."""
         if mark in self._tried:
             return False
         if self._order is not None:
@@ -158,10 +157,10 @@ class Search:
 
 
 class _Asked:
-    """Cases on their way to the judge: those that are worth asking, with their index.
+    """An iterator over the new and smaller cases, which remembers each with its index.
 
-    A case is remembered by its 64-bit hash: that two of a million collide is as likely as nothing,
-    and would cost one candidate.
+    Cases are identified by a 64-bit hash. A collision among a million cases is very unlikely, and
+    would only skip one candidate.
     """
 
     def __init__(

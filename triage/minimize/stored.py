@@ -1,7 +1,7 @@
-"""Minimizes a stored crash: its input becomes the smallest one, all that it took is kept.
+"""Minimizes a stored crash and replaces its input with the result.
 
-In the crash's folder, `original` is the input as it was found, and `minimizing/input` what an
-unfinished reduction had reached; the next call goes on from there.
+In the crash's folder, `original` keeps the input as it was found. `minimizing/input` holds the best
+input of an unfinished minimization, from which the next call resumes.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ SAVE_EVERY_S = 1.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Minimized:
-    """A crash after its reduction; `others` are ids of crashes that were met on the way."""
+    """A crash after minimization. `others` holds the IDs of other crashes that candidates hit."""
 
     crash: Crash
     result: Result
@@ -52,10 +52,10 @@ class Minimized:
 def minimize_crash(
     home: Home, registry: Registry, crash: Crash, options: Options, tell: Tell
 ) -> Minimized:
-    """Reduce the input of a stored crash, on the version that it was found on, and store the rest.
+    """Minimize a stored crash on the version in which it was found, and store the result.
 
-    FarmError or MissingError when it cannot be run at all. A crash that does not fail any more is
-    noted as such, and its input stays what it is.
+    Raise FarmError or MissingError if it cannot be run. If the crash does not reproduce, that is
+    recorded, and its input stays unchanged.
     """
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
@@ -86,7 +86,7 @@ def minimize_crash(
 
 
 class _Save:
-    """Keeps what a reduction has reached on disk, now and then."""
+    """A progress callback that periodically saves the best input so far."""
 
     def __init__(self, path: pathlib.Path, tell: Tell) -> None:
         self._path = path
@@ -134,7 +134,7 @@ def _record_others(
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
     seen = {other.fingerprint: (other.failure, other.data) for other in result.others}
     if result.failure is not None and not result.failed:
-        seen[""] = (result.failure, result.data)  # the input fails, but in another way by now
+        seen[""] = (result.failure, result.data)  # the input fails, but as a different crash
     ids: dict[str, None] = {}
     for failure, data in seen.values():
         sighting = _sighting(job, failure, data, f"minimize-{crash.id}-{moment}")
@@ -145,13 +145,14 @@ def _record_others(
 
 
 def _sighting(job: Job, failure: Failure, data: bytes, run: str) -> Sighting:
-    """Sighting of what a clean process showed."""
+    """Return the occurrence of a failure that was seen once in a fresh process."""
     seen = replay_cases.sighting(job, failure, data, run, time.time())
     return dataclasses.replace(seen, failed=1, tries=1)
 
 
 def _splits(decided: Rulings, crash: Crash) -> tuple[str, ...]:
-    """Texts that tell parts of this crash, or of what it is a part of, from the rest."""
+    """Return the `triage split` texts that apply to this crash or to the crash it was split
+    from."""
     names = {crash.id, *crash.aliases}
     own = [
         item.where for item in decided.split if crash.fingerprint.endswith(f"|split {item.where}")

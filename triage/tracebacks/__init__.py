@@ -1,1 +1,1 @@
-"""Failures read back from text: tracebacks and native stacks, however a log or a tool told them."""
+"""Parses tracebacks and native stacks from text, in the formats of many logs and tools."""

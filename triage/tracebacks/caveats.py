@@ -1,4 +1,4 @@
-"""Why the name of a failure that was read from a text may not be its usual one. Pure."""
+"""Detects when a failure parsed from text may get a different fingerprint than the live one."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from fuzzfarm.triage.tracebacks.unmarked import is_guess
 
 
 def doubt(failure: Failure, text: str) -> str:
-    """The reason in a few words; empty when there is none. `text` is what it was read from."""
+    """Return why the fingerprint of a failure parsed from `text` is uncertain; empty if it is
+    not."""
     whole = resolved(failure)
     sieve = Sieve(whole, ())
     link = origin(whole, sieve)

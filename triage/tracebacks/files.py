@@ -1,4 +1,4 @@
-"""Failures in files: tracebacks and native stacks at the end of logs of any size."""
+"""Reads the last traceback or native stack from a log file of any size."""
 
 from __future__ import annotations
 
@@ -16,27 +16,29 @@ from fuzzfarm.targets.support.text_encoding import HEAD_BYTES, encoding_of, text
 from fuzzfarm.triage.tracebacks.text import read
 
 MAX_BYTES = 8 * 1024 * 1024
-"""Bytes read of one file: its end, where the last failure is."""
+"""The number of bytes that are read from the end of a file, where the last failure is."""
 MAX_UNPACKED_BYTES = 1 << 30
-"""Bytes of a compressed log that are gone through to get there."""
+"""The most bytes that are decompressed to reach the end of a compressed log."""
 _PACKED: dict[bytes, Callable[[io.BufferedReader], io.BufferedIOBase]] = {
     b"\x1f\x8b\x08": lambda stream: gzip.GzipFile(fileobj=stream),
     b"BZh": bz2.BZ2File,
     b"\xfd7z": lzma.LZMAFile,
 }
-"""First three bytes of a compressed file → what unpacks it."""
+"""The decompressor for each compression format, by the first three bytes of a file."""
 _UNIT_BYTES = 4
-"""Bytes of the widest unit of an encoding: a text is cut between two of them."""
+"""The widest code unit of any encoding, in bytes. Text is cut at a multiple of it."""
 
 
 def failure_in(file: pathlib.Path) -> Failure | None:
-    """The last complete failure in a file, whatever else is in it; None without one. OSError."""
+    """Return the last complete failure in a file, or None. Raise OSError if it cannot be read."""
     return read(end(file))
 
 
 def end(file: pathlib.Path) -> str:
-    """The last `MAX_BYTES` of a file as text, however it was saved or compressed; of a pipe, the
-    first. OSError."""
+    """Return the last `MAX_BYTES` of a file as text, decompressed and decoded as necessary.
+
+    For a pipe, return the first `MAX_BYTES`. Raise OSError if the file cannot be read.
+    """
     with file.open("rb") as stream:
         head = stream.peek(HEAD_BYTES)
         if head[:3] in _PACKED:
@@ -50,13 +52,15 @@ def end(file: pathlib.Path) -> str:
 
 
 def _surplus(size_bytes: int) -> int:
-    """Number of bytes before the end that is read."""
+    """Return the number of leading bytes to skip so that about `MAX_BYTES` remain."""
     return max(size_bytes - MAX_BYTES, 0) // _UNIT_BYTES * _UNIT_BYTES
 
 
 def _unpacked(stream: io.BufferedIOBase) -> tuple[bytes, bytes]:
-    """Beginning and end of the content. OSError when it is damaged, cut off or too long: its last
-    failure may be in what is missing."""
+    """Return the beginning and the end of the decompressed content.
+
+    Raise OSError if it is damaged, truncated or too long, because the last failure may be missing.
+    """
     try:
         head = stream.read(HEAD_BYTES)
         data = bytearray(head)

@@ -1,7 +1,7 @@
-"""Tracebacks in the layouts of other tools, rewritten as the interpreter prints them.
+"""Rewrites pytest's tracebacks and escaped tracebacks into the interpreter's layout.
 
-pytest's long and short layouts, and texts escaped into one line, as JSON logs hold them. What is
-not recognized stays as it is; time is linear in the text. Pure.
+This covers pytest's long and short styles, and tracebacks escaped into one line, as in JSON logs.
+Unrecognized text stays unchanged. The running time is linear in the length of the text.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.triage.tracebacks.tools import HEADER
 
 MAX_ESCAPED = 1_000_000
-"""Characters of one line with an escaped text in it that are looked at."""
+"""The most characters of a line that are searched for an escaped traceback."""
 
 _FIRST_LINE = re.compile(r"\(most recent call (?:last|first)\):\\n")
 _REST = {quote: re.compile(rf"(?:[^{quote}\\]|\\.)*", re.DOTALL) for quote in "\"'"}
@@ -32,7 +32,7 @@ _ERROR = re.compile(r"[^\W\d][\w.]*(?::.*)?")
 
 
 def unescaped(lines: Sequence[str]) -> list[str]:
-    """The lines, with escaped tracebacks in them spread over lines of their own."""
+    """Return the lines, with each escaped traceback expanded into separate lines."""
     result: list[str] = []
     for line in lines:
         if r"):\n" in line and _FIRST_LINE.search(line):
@@ -43,13 +43,13 @@ def unescaped(lines: Sequence[str]) -> list[str]:
 
 
 def _spread(line: str) -> list[str]:
-    """Every quoted text with a traceback in it, or else all of the line."""
+    """Unescape each quoted string that holds a traceback, or else the whole line, into lines."""
     texts: list[str] = []
     end = 0
     while mark := _FIRST_LINE.search(line, end):
         begin, last = end, len(line)
         longest = 0
-        for quote, rest in _REST.items():  # the one that is not in the text reaches further
+        for quote, rest in _REST.items():  # the enclosing quote gives the longer match
             opened = line.rfind(quote, end, mark.start())
             found = rest.match(line, mark.start()) if opened >= 0 else None
             if found and found.end() > longest:
@@ -63,14 +63,14 @@ def _spread(line: str) -> list[str]:
 def _read(text: str) -> str:
     try:
         loaded = json.loads(f'"{text}"', strict=False)
-    except ValueError:  # as Python shows it, or cut off
+    except ValueError:  # a Python repr, or truncated JSON
         return _ESCAPED.sub(lambda found: _ESCAPES[found[0]], text)
     return str(loaded)
 
 
 @dataclasses.dataclass(slots=True)
 class _Entry:
-    """What was said of one call so far."""
+    """The parts of one stack frame that have been parsed so far."""
 
     name: str = ""
     source: str = ""
@@ -80,7 +80,7 @@ class _Entry:
 
 
 def as_printed(lines: Sequence[str]) -> list[str]:
-    """The lines, with pytest's layouts of tracebacks turned into the interpreter's."""
+    """Return the lines, with pytest's tracebacks rewritten into the interpreter's layout."""
     if not any(line.startswith("E  ") for line in lines):
         return list(lines)
     return list(_printed(lines))
@@ -91,10 +91,10 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
     for line in lines:
         place = _PLACE.fullmatch(line)
         inside = _IN.fullmatch(place["rest"]) if place else None
-        if place and inside:  # short: what was there follows
+        if place and inside:  # short style: the source follows the location
             yield from _frame(place, inside["name"], frames)
             entry, frames = _Entry(), frames + 1
-        elif place and entry.indent:  # long: it stands above
+        elif place and entry.indent:  # long style: the source precedes the location
             yield from _frame(place, entry.name or "<module>", frames)
             yield f"    {entry.source}"
             yield from [entry.marks] if entry.marks else []
@@ -117,7 +117,7 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
             entry.marks = " " * (4 + begin - entry.indent) + line.strip()
         elif defined := _DEFINED.match(line):
             entry.name = entry.name if entry.indent else defined["name"]
-        elif line.startswith(".0 = "):  # the argument of a comprehension, which has no `def`
+        elif line.startswith(".0 = "):  # a comprehension's argument; it has no `def` line
             entry.name = "<genexpr>"
         elif _TITLE.fullmatch(line):
             entry, frames = _Entry(), 0
@@ -133,5 +133,5 @@ def _frame(place: re.Match[str], name: str, before: int) -> Iterator[str]:
 
 
 def _error(text: str) -> str:
-    """The line that says the error; of an assertion pytest shows what was asserted instead."""
+    """Return the exception line. For an assertion, pytest prints the expression without a type."""
     return text if _ERROR.fullmatch(text) else f"AssertionError: {text}"

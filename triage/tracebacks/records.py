@@ -1,6 +1,6 @@
-"""Logs that are data: the text in JSON records, notebooks, XML reports and CSV exports. Pure.
+"""Extracts log text from structured files: JSON records, notebooks, XML reports and CSV exports.
 
-No name of a field is known here: the text is in the field in which a failure shows.
+The log text is not located by a field's name, but as the field that contains a failure.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from typing import Any, Final
 from xml.etree import ElementTree
 
 Record = dict[str, str]
-"""Path of each field → its text."""
+"""The text of each field, by the field's path."""
 
 _FAILURE: Final = re.compile(r"\(most recent call (?:last|first)\)|^E {3,}\S", re.MULTILINE)
 _SOURCE: Final = re.compile(r"(?i)(?:stream|container|pod|host|unit|service|pid)(?:_?name|_?id)?$")
-"""Names of fields that tell the writers of one log apart."""
+"""The pattern of the field names that identify which service or process wrote a record."""
 _DEEPEST: Final = 12
-"""Levels of JSON that are looked into."""
+"""The deepest level of JSON nesting that is searched."""
 
 
 def unwrapped(text: str) -> str | None:
-    """The text that the records of a log hold; None: it has no records with a failure in them."""
+    """Return the log text inside structured records, or None if no record contains a failure."""
     for reader in (_of_xml, _of_json, _of_csv):
         with contextlib.suppress(ValueError, RecursionError, csv.Error, ElementTree.ParseError):
             if (found := _joined(reader(text.strip()))) is not None:
@@ -34,7 +34,7 @@ def unwrapped(text: str) -> str | None:
 
 
 def _joined(records: Sequence[Record]) -> str | None:
-    """The field that shows the last failure, of all records of that writer."""
+    """Find the field with the last failure, and join its text from all records of that writer."""
     for last in reversed(records):
         fields = [field for field, text in last.items() if _FAILURE.search(text)]
         if fields:
@@ -46,8 +46,8 @@ def _joined(records: Sequence[Record]) -> str | None:
 
 
 def _of_xml(text: str) -> list[Record]:
-    """The failures of a JUnit report, or else all elements."""
-    if not text.startswith("<") or "<!ENTITY" in text:  # its own entities may grow without bound
+    """Return the failure elements of a JUnit report, or else all XML elements, as records."""
+    if not text.startswith("<") or "<!ENTITY" in text:  # custom entities can expand without bound
         return []
     elements = list(ElementTree.fromstring(text).iter())
     failures = [one for one in elements if one.tag in ("failure", "error")]
@@ -55,7 +55,10 @@ def _of_xml(text: str) -> list[Record]:
 
 
 def _of_json(text: str) -> list[Record]:
-    """Records of one document, or of one a line; none if a failure follows them as plain text."""
+    """Return the records of a JSON document or of JSON lines.
+
+    Records that precede a plain-text failure are dropped.
+    """
     with contextlib.suppress(ValueError):
         return list(_records(json.loads(text)))
     found: list[Record] = []
@@ -70,13 +73,13 @@ def _of_json(text: str) -> list[Record]:
 
 
 def _records(value: Any, depth: int = 0) -> Iterator[Record]:
-    """A record for each object that is not the value of a field: those belong to their parent."""
+    """Yield a record for the value and for each object in a list. Nested objects become fields."""
     record: Record = {}
     waiting = [("", value, depth)]
     for path, item, level in waiting:
         match item if level < _DEEPEST else None:
             case {"errorType": str(kind), "errorMessage": str(said), "stackTrace": list(frames)}:
-                calls = "".join(map(str, frames))  # the answer of a cloud function
+                calls = "".join(map(str, frames))  # the error response of a cloud function
                 record[path] = f"Traceback (most recent call last):\n{calls}{kind}: {said}"
             case dict():
                 waiting += [(f"{path}.{name}", one, level + 1) for name, one in item.items()]
@@ -91,7 +94,10 @@ def _records(value: Any, depth: int = 0) -> Iterator[Record]:
 
 
 def _of_csv(text: str) -> list[Record]:
-    """Rows by the names in the first one. A table has quotes doubled, and equally long rows."""
+    """Return the rows of a CSV table, keyed by its header.
+
+    Text counts as CSV only if it has doubled quotes and rows of equal length.
+    """
     names = text.partition("\n")[0]
     delimiter = max(",;\t", key=names.count)
     if '""' not in text or (delimiter not in names and 'File ""' not in text):

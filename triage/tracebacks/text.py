@@ -1,6 +1,7 @@
-"""Failures read back from text: tracebacks and faulthandler's stacks, also in the midst of a log.
+"""Parses tracebacks and faulthandler stacks, including those in the middle of a log.
 
-Text knows less than a live exception: bare function names, modules guessed from paths. Pure.
+Text holds less information than a live exception: function names are unqualified, and modules are
+guessed from paths.
 """
 
 from __future__ import annotations
@@ -34,13 +35,13 @@ from fuzzfarm.triage.tracebacks.unmarked import narrowed
 from fuzzfarm.triage.tracebacks.writers import of_last_writer
 
 MAX_REPEATS = 20
-"""Frames made of one "[Previous line repeated …]": enough to see a recursion."""
+"""The most frames created for one "[Previous line repeated …]"; enough to detect a recursion."""
 MAX_DEPTH = 10
-"""Groups in groups that are read; CPython prints no more."""
+"""The deepest nesting of exception groups that is parsed. CPython prints no deeper ones."""
 MAX_WRAPS = 3
-"""Records within records that are opened, such as those of a JSON logger in those of Docker."""
+"""The most layers of records that are unwrapped, such as a JSON logger's inside Docker's."""
 MAX_SHAPES = 8
-"""Different marks of a log that are tried, the last one in the text first."""
+"""The most distinct log-line prefixes that are tried, starting with the last in the text."""
 
 _HEADER = re.compile(r"(?:Exception Group )?Traceback \(most recent call last\):")
 _START = re.compile(rf"(?P<before>.*?)(?P<margin>  \+ )?{_HEADER.pattern}")
@@ -54,7 +55,7 @@ _BETWEEN = {
     "The above exception was the direct cause of the following exception:": "cause",
     "During handling of the above exception, another exception occurred:": "context",
 }
-"""What stands between two links of a chain → how the upper one hangs on the lower."""
+"""The kind of link that each separator between two chained exceptions stands for."""
 _MEMBERS = re.compile(r"\+-\+-{5,} .+ -{5,}")
 _NEXT_MEMBER = re.compile(r"  \+-{5,} .+ -{5,}")
 _MARKS = re.compile(r" *[~^][~^ ]*")
@@ -68,16 +69,16 @@ _OURS = {
     "fuzzfarm.targets.oracles.Violation": "Violation",
     **{f"{kind.__module__}.{kind.__name__}": kind.__name__ for kind in (Hang, Violation)},
 }
-"""The farm's own classes as a traceback calls them → as a failure does."""
+"""The failure type for each of fuzzfarm's exception classes, by its name in a traceback."""
 _UNCOMPILED = re.compile(r'  File "(?:.*[/\\])?(?P<name>[^/\\]+)", line (?P<line>\d+)')
-"""The place of a syntax error, which is no call."""
+"""The pattern of a syntax error's location, which is not a stack frame."""
 KEY_LINES = 50
 """The number of lines after a violation's first one in which its key is looked for."""
 _KINDS = {"MemoryError": "memory", "Hang": "hang", "Violation": "oracle"}
 
 
 def read(text: str) -> Failure | None:
-    """The failure of the last complete traceback or native stack in the text; None without one."""
+    """Return the failure of the last complete traceback or native stack in the text, or None."""
     texts = [text]
     while len(texts) <= MAX_WRAPS and (inner := unwrapped(texts[-1])) is not None:
         texts.append(inner)
@@ -85,7 +86,7 @@ def read(text: str) -> Failure | None:
 
 
 def _of_log(text: str) -> Failure | None:
-    """The last failure in the lines of who wrote it, or else in all."""
+    """Return the last failure, parsed from its writer's lines alone or else from all lines."""
     lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain_lines(text))]
     own = None if last_death(lines) else of_last_writer(lines)
     found = _of_lines(own) if own else None
@@ -105,7 +106,7 @@ def _of_lines(told: Sequence[str]) -> Failure | None:
 
 
 def _script(lines: Sequence[str]) -> tuple[int, Failure] | None:
-    """The syntax error of the script that Python was started with, which has no traceback."""
+    """Return the line index and failure of a main script's syntax error, which has no traceback."""
     for at in reversed(range(len(lines))):
         if _UNCOMPILED.fullmatch(lines[at]):
             found = _one(lines, at, 0)[0]
@@ -114,12 +115,12 @@ def _script(lines: Sequence[str]) -> tuple[int, Failure] | None:
 
 
 def _tells_of_death(failure: Failure) -> bool:
-    """Whether this is only the driver, which says that its child died."""
+    """Return whether the failure is only a parent process reporting that its child died."""
     return _CHILD_DIED.search(failure.type) is not None and not knows_subject(failure)
 
 
 def _last_traceback(lines: Sequence[str]) -> tuple[int, Failure] | None:
-    """Where the last complete traceback begins, and what it says."""
+    """Return the line index and the failure of the last complete traceback, or None."""
     starts = [
         (at, start)
         for at, line in enumerate(lines)
@@ -130,7 +131,7 @@ def _last_traceback(lines: Sequence[str]) -> tuple[int, Failure] | None:
     tops = dict.fromkeys(
         shape
         for shape, (_, start) in zip(reversed(shapes), reversed(starts), strict=True)
-        # a member of a group has the group's mark of a log, and then its own margin
+        # Skip group members, whose prefix is the group's log prefix followed by a margin.
         if not any(re.fullmatch(rf"{group} {{4,}}\| ", start["before"]) for group in groups)
     )
     found = (_links(_ungrouped(stripped(lines, shape))) for shape in list(tops)[:MAX_SHAPES])
@@ -142,7 +143,7 @@ def _last_traceback(lines: Sequence[str]) -> tuple[int, Failure] | None:
 
 
 def _ungrouped(lines: Sequence[str]) -> list[str]:
-    """The lines with the margin of outermost groups taken off, so that they begin as others do."""
+    """Remove the margin of outermost exception groups, so that they parse like other tracebacks."""
     result, inside = list[str](), False
     for at, line in enumerate(lines):
         inside = inside or bool(line.startswith("  + ") and _HEADER.fullmatch(line[4:]))
@@ -158,14 +159,15 @@ def _outdented(line: str) -> str:
 
 
 def _links(lines: Sequence[str], depth: int = 0) -> tuple[int, list[Failure]]:
-    """Where the last complete chain's last traceback begins, and its links, nearest first."""
+    """Return the line index of the last complete traceback, and its chain, outermost first."""
     best, links = (-1, list[Failure]()), list[Failure]()
-    via, at, told = "", 0, ""  # of a separator that was last; what was last said outside of any
+    # The kind of the pending separator, the line index, and the last line outside a traceback.
+    via, at, told = "", 0, ""
     while at < len(lines):
         line = lines[at]
         if line in _BETWEEN:
             bare = _ERROR.fullmatch(told)
-            if bare is not None:  # never raised before, thus without a traceback
+            if bare is not None:  # never raised, so it has no traceback
                 links = _joined(_failure(bare, ()), links, via)
             via, told = _BETWEEN[line] if links else "", ""
         elif _HEADER.fullmatch(line):
@@ -176,7 +178,7 @@ def _links(lines: Sequence[str], depth: int = 0) -> tuple[int, list[Failure]]:
             via, told = "", ""
             continue
         elif line:
-            if links and not via:  # of that traceback's message, or a bare error of the next chain
+            if links and not via:  # more of the message, or the next chain's first error
                 told = line if not lines[at - 1] and _ERROR_NAME.match(line) else ""
             else:
                 told = (told or line) if via else line
@@ -194,7 +196,7 @@ def _joined(nearer: Failure, further: Sequence[Failure], via: str) -> list[Failu
 
 
 def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int]:
-    """The traceback whose frames begin here, with a group's members; where it ends."""
+    """Parse the traceback whose frames begin at line `at`; return it and the index after it."""
     frames: list[Frame] = []
     place = ""
     while at < len(lines) and lines[at] not in _BETWEEN and not _HEADER.fullmatch(lines[at]):
@@ -205,11 +207,11 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
             name, number = frame["name"], int(frame["line"])
             frames.append(Frame(module_of(file), name, number, file, *_statement(lines, at)))
         elif file := _UNCOMPILED.fullmatch(line):
-            place = f" ({file['name']}, line {file['line']})"  # as the error itself says it
+            place = f" ({file['name']}, line {file['line']})"  # as in the error's own message
         elif (again := _REPEATED.fullmatch(line)) and frames:
             frames += frames[-1:] * min(int(again["times"][:4]), MAX_REPEATS)
         elif not line or line[0].isspace() or _goes_on(lines[at : at + 3]):
-            continue  # source, carets, and what another thread wrote in between
+            continue  # source, carets, or output of another thread
         elif error := _ERROR.fullmatch(line + place * line.startswith(SYNTAX)):
             failure = _with_key(_failure(error, frames), lines[at : at + KEY_LINES])
             members, at = _members(lines, at, depth)
@@ -220,7 +222,7 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
 
 
 def _statement(lines: Sequence[str], at: int) -> tuple[str, str]:
-    """What failed of the source line that stands here (what is marked, or all of it); the line."""
+    """Return the failing part of the source line at `at` (marked, or all), and the whole line."""
     line = lines[at] if at < len(lines) else ""
     if not line.startswith("    ") or _MARKS.fullmatch(line):
         return "", ""
@@ -240,7 +242,7 @@ def _goes_on(following: Sequence[str]) -> bool:
 
 
 def _members(lines: Sequence[str], at: int, depth: int) -> tuple[list[Failure], int]:
-    """A group's members, if they follow; where the group ends."""
+    """Parse the members of an exception group, if any follow; return them and the end index."""
     begin = at
     while begin < len(lines) and not _MEMBERS.fullmatch(lines[begin]):
         if lines[begin] in _BETWEEN or _HEADER.fullmatch(lines[begin]):
@@ -263,7 +265,7 @@ def _member(lines: Sequence[str], depth: int) -> Failure | None:
     links = _links(lines, depth)[1]
     if links:
         return dataclasses.replace(links[0], chain=tuple(links[1:]))
-    for index, line in enumerate(lines):  # never raised: no traceback
+    for index, line in enumerate(lines):  # never raised, so it has no traceback
         if bare := _ERROR.fullmatch(line):
             members = _members(lines, index + 1, depth)[0]
             return dataclasses.replace(_failure(bare, ()), members=tuple(members))
@@ -271,14 +273,16 @@ def _member(lines: Sequence[str], depth: int) -> Failure | None:
 
 
 def _ends(lines: Sequence[str], at: int) -> bool:
-    """Whether a group ends here; when its last member is one, only the innermost is closed."""
+    """Return whether a group ends at this line. Nested groups that end together share one rule."""
     following = lines[at + 1] if at + 1 < len(lines) else ""
     return bool(_CLOSED.fullmatch(lines[at])) and not _IN_GROUP.match(following)
 
 
 def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
-    """Failure of one link, without its chain; the message's first line, as a log may go on right
-    after it."""
+    """Return the failure for one exception, without its chain.
+
+    Only the first line of the message is kept, because the next line may be unrelated log output.
+    """
     told, message = error["type"], (error["message"] or "")[:2000]
     type_ = _OURS.get(told, told)
     kind = _KINDS[type_] if told in _OURS or type_ == "MemoryError" else "exception"
@@ -299,7 +303,7 @@ def _with_key(failure: Failure, following: Sequence[str]) -> Failure:
 
 
 def _compared(message: str) -> str:
-    """What an oracle compared, of "what: detail": all before the part that has values in it."""
+    """Return a violation's key from its "key: detail" message: the text before the values."""
     told = before_values(message)
     cut = told.rstrip().endswith(":") or told == message
     return told.rstrip().removesuffix(":") if cut else told.rpartition(": ")[0] or told

@@ -1,6 +1,6 @@
-"""Tracebacks as shells, loggers and frameworks print them, rewritten as the interpreter does.
+"""Rewrites the tracebacks of shells, loggers and frameworks into the interpreter's layout.
 
-What is not recognized stays as it is. Pure.
+Unrecognized text stays unchanged.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ _CALLS: Final = (
     re.compile(r"Cell (?P<file>In ?\[\d+\]), line (?P<line>\d+)(?:, in (?P<name>[^(]+).*)?"),
     re.compile(r"(?P<file>\S+\.py|<ipython-\S+>)(?P<line>) in (?P<name>[^(]+).*"),
 )
-"""Lines that begin a call in a listing: of IPython and stackprinter, of a cell, of IPython 7."""
+"""The patterns of a frame's first line in IPython and stackprinter, a notebook cell, and
+IPython 7."""
 _ARROW: Final = re.compile(r"-*> +\d+ +(?P<source>.*)")
 _BOX: Final = re.compile(r"[╭┌+][─-]+ Traceback \(most recent call last\) [─-]+.")
 _BOXED_CALL: Final = re.compile(r"(?P<file>\S.*):(?P<line>\d+) ?in ?(?P<name>[\w<>.]+)")
@@ -33,7 +34,7 @@ _NOISE: Final = re.compile(
 
 
 def as_interpreter(lines: Sequence[str]) -> list[str]:
-    """The lines with the layouts of all these tools rewritten."""
+    """Return the lines with the tracebacks of all supported tools rewritten."""
     for rewrite in (_of_boxes, _of_listings, _of_functions, _of_single_lines):
         lines = list(rewrite(lines))
     return list(lines)
@@ -45,7 +46,8 @@ def _call(found: re.Match[str]) -> str:
 
 
 def _of_listings(lines: Sequence[str]) -> Iterator[str]:
-    """IPython and stackprinter: each call is a listing, with an arrow at the line that ran."""
+    """Rewrite IPython and stackprinter frames: source listings with an arrow at the current
+    line."""
     inside, has_arrows = False, any(map(_ARROW.fullmatch, lines))
     for line in lines:
         call = has_arrows and next(filter(None, (one.fullmatch(line) for one in _CALLS)), None)
@@ -60,7 +62,7 @@ def _of_listings(lines: Sequence[str]) -> Iterator[str]:
 
 
 def _of_boxes(lines: Sequence[str]) -> Iterator[str]:
-    """rich, and structlog's console: listings in a box, which breaks long paths into lines."""
+    """Rewrite the boxed tracebacks of rich and structlog, which wrap long paths over lines."""
     inside, place = False, ""
     for line in lines:
         if not inside:
@@ -81,7 +83,7 @@ def _of_boxes(lines: Sequence[str]) -> Iterator[str]:
 
 
 def _of_functions(lines: Sequence[str]) -> Iterator[str]:
-    """AWS Lambda: the error stands before its calls."""
+    """Rewrite AWS Lambda's tracebacks, in which the error precedes the frames."""
     error = ""
     for before, line in itertools.pairwise(["", *lines, ""]):
         if error and not line.startswith(" "):
@@ -93,7 +95,7 @@ def _of_functions(lines: Sequence[str]) -> Iterator[str]:
 
 
 def _of_single_lines(lines: Sequence[str]) -> Iterator[str]:
-    """Django, loguru, Twisted and PowerShell: a few lines differ, or stand in between."""
+    """Rewrite or drop the single lines in which Django, loguru, Twisted and PowerShell differ."""
     in_noise = False
     for line, following in itertools.pairwise([*lines, ""]):
         in_noise = bool(_NOISE.fullmatch(line)) or (in_noise and line.startswith("+ "))

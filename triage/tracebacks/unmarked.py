@@ -1,7 +1,7 @@
-"""The part of a line that failed, where a traceback does not mark it with `^^^`.
+"""Infers which part of a source line failed, if the traceback does not mark it with `^^^`.
 
-Python before 3.11 and most loggers print whole lines. The next call, or the error itself, mostly
-says which part it was; of several that fit, the one that runs first is taken. Pure.
+Python before 3.11 and most loggers print only whole lines. The next frame, or the error message,
+usually identifies the part. If several parts fit, the one that is evaluated first is chosen.
 """
 
 from __future__ import annotations
@@ -52,9 +52,9 @@ _SIGNS: Final = tuple(
         (r".*?\b(\w+)\(x?\).*", r"\1()"),
     )
 )
-"""An error as it is printed → the steps that raise it, the likeliest first."""
+"""Patterns of error lines, each with the operations that raise that error, the likeliest first."""
 _HIDDEN: Final = {"__getitem__": "[]", "__setitem__": "[]=", "__init__": "A()", "__new__": "A()"}
-"""Functions that are called without their name → the step that does so."""
+"""The operation that calls each of these special methods implicitly."""
 _OPERATORS: Final[dict[type[ast.AST], str]] = {
     **{ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Div: "/", ast.FloorDiv: "//", ast.Mod: "%"},
     **{ast.Pow: "**", ast.LShift: "<<", ast.RShift: ">>", ast.BitAnd: "&", ast.BitOr: "|"},
@@ -64,8 +64,11 @@ _OPERATORS: Final[dict[type[ast.AST], str]] = {
 
 
 def narrowed(frames: Sequence[Frame], error: str) -> tuple[Frame, ...]:
-    """The calls of a traceback, each with the part of its line that failed; as they are if any has
-    marks. `error` is its last line."""
+    """Return the frames, each with the failing part of its line as its statement.
+
+    If any frame has carets, the frames are returned unchanged. `error` is the traceback's last
+    line.
+    """
     if not frames or any(frame.statement != frame.source for frame in frames):
         return tuple(frames)
     names = [frame.function for frame in frames[1:]]
@@ -84,15 +87,15 @@ def _causes(error: str) -> list[str]:
 
 
 def _part(source: str, steps: Sequence[str]) -> str:
-    """The first part of a line that is one of the steps; all of the line when none is."""
+    """Return the first part of a line that is one of these operations, or else the whole line."""
     return next(iter(_fitting(source, steps)), source)
 
 
 def _fitting(source: str, steps: Sequence[str]) -> list[str]:
-    """The parts of a line that are the likeliest step which it has."""
+    """Return the parts of a line that match the first of these operations that occurs in it."""
     tree = parsed(source)
     if isinstance(tree, ast.Raise):
-        # A look-up within the message may fail before another error is raised.
+        # A lookup in the arguments of `raise` may fail before the intended error is raised.
         is_other = "[_]" in steps and isinstance(tree.exc, ast.Call) and "KeyError" not in source
         tree = tree if is_other else None
     nodes = [] if tree is None else list(_in_order(tree))
@@ -101,13 +104,13 @@ def _fitting(source: str, steps: Sequence[str]) -> list[str]:
 
 
 def is_guess(source: str, error: str) -> bool:
-    """Whether an error does not tell which part of its line has raised it."""
+    """Return whether several different parts of the line could have raised the error."""
     found = _fitting(source, _causes(error)) or _fitting(source, ["()"])
     return len({shape(part).text for part in found}) > 1
 
 
 def _in_order(node: ast.AST) -> Iterator[ast.AST]:
-    """Nodes about as they are evaluated: operands first, and a value before what it is given to."""
+    """Yield nodes roughly in evaluation order: operands first, and a value before its target."""
     children = list(ast.iter_child_nodes(node))
     for child in reversed(children) if isinstance(node, ast.Assign) else children:
         yield from _in_order(child)
@@ -115,7 +118,7 @@ def _in_order(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _steps(node: ast.AST) -> tuple[str, ...]:
-    """Words for what a node does, as `_SIGNS` has them."""
+    """Return the names of the operation that a node performs, in the notation of `_SIGNS`."""
     match node:
         case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
             return f"{name}()", "()", "A()" if name[0].isupper() else "()"
@@ -123,7 +126,7 @@ def _steps(node: ast.AST) -> tuple[str, ...]:
             return (f".{name}",)
         case ast.Name(id=name, ctx=ast.Load()):
             return (name,)
-        case ast.Subscript(slice=ast.Slice()):  # which is never out of range
+        case ast.Subscript(slice=ast.Slice()):  # a slice is never out of range
             return ("[:]",)
         case ast.Subscript(slice=key, ctx=use):
             told = repr(key.value) if isinstance(key, ast.Constant) else "_"

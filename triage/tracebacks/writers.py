@@ -1,4 +1,4 @@
-"""The lines of one writer in a log that several share, without the marks before them. Pure."""
+"""Extracts one writer's lines from a log that several services share, without their prefix."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ _BEGINNING: Final = re.compile(
     r"|(?<![\w.])[\w.]+ {2,}Traceback \(most recent call last\)$|[╭┌+][─-]+ Traceback \("
     r"|(?<!\w)E {3,}(?:assert |[\w.]+(?::|$))"
 )
-"""Lines that stand at the left edge of a failure: of Python, IPython, rich and pytest."""
+"""The pattern of the unindented line that starts a failure in Python, IPython, rich or pytest."""
 _CHANGING: Final = re.compile(r" *\d+(?:[-:./,T]\d+)+|\d{10,}|^ *\d+(?=\W)")
-"""Parts of a mark that differ from line to line: dates, times, numbers of lines."""
+"""The parts of a log prefix that change from line to line: dates, times and line numbers."""
 
 
 def of_last_writer(lines: Sequence[str]) -> list[str] | None:
-    """The lines that have the mark of the last failure; None: it has none."""
+    """Return the lines with the last failure's prefix, without it; None if it has no prefix."""
     for at in reversed(range(len(lines))):
         if found := _beginning(lines[at]):
             break
     else:
         return None
     before = lines[at][: found.start()]
-    for line in reversed(lines[:at]):  # the margin of a member of a group is no mark of the log
+    for line in reversed(lines[:at]):  # a group member's margin is not part of the log prefix
         if (outer := _beginning(line)) and outer["group"]:
             if re.fullmatch(rf"{_pattern(line[: outer.start()])} {{4,}}\| ", before):
                 before = line[: outer.start()]
@@ -44,5 +44,5 @@ def _beginning(line: str) -> re.Match[str] | None:
 
 
 def _pattern(mark: str) -> str:
-    """Pattern of the marks that the same writer puts before its other lines."""
+    """Return a pattern for the prefixes of the same writer's other lines."""
     return r" *+\d++(?:[-:./,T]\d++)*+".join(map(re.escape, _CHANGING.split(mark)))

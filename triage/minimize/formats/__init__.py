@@ -1,4 +1,4 @@
-"""Passes for inputs that have a structure: documents, lines, tokens, brackets, checksums."""
+"""Passes for structured inputs: JSON documents, lines, tokens, brackets and checksums."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from fuzzfarm.triage.minimize.problem import Hints, Pass, Problem, compose
 
 
 def structural(hints: Hints) -> tuple[Pass[bytes], ...]:
-    """All passes that see an input through a format, coarse to fine.
+    """Return all passes that parse the input in some format, from coarse to fine.
 
-    A pass whose format an input does not have costs one attempt to parse it.
+    If the input is not in a pass's format, the pass costs only one failed attempt to parse it.
     """
     lines = pieces.Row("lines", pieces.lines)
     tokens = pieces.Row("tokens", pieces.tokens)
@@ -49,7 +49,7 @@ def _nested(grammar: brackets.Brackets) -> tuple[Pass[bytes], ...]:
 
 
 def checksums(problem: Problem[bytes]) -> None:
-    """Make the payload smaller where the rest of the input is a right checksum of it."""
+    """Reduce the payload of an input that has a valid checksum, and keep the checksum valid."""
     for format_ in CHECKSUMS:
         try:
             format_.parse(problem.current)

@@ -1,4 +1,4 @@
-"""Inputs as a tree of what brackets hold, so that brackets are only left out in pairs."""
+"""Parses an input as a tree of bracketed groups, so that brackets are removed only in pairs."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from fuzzfarm.triage.minimize.formats.trees import MAX_NODES, Path, at, everywhe
 
 CLOSES = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
 MAX_DEPTH = 200
-"""Deeper inputs are left to other passes: their tree could not be walked."""
+"""The deepest nesting that is parsed. A deeper tree would overflow the stack of the passes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Group:
-    """What stands between two brackets; without brackets, the whole input."""
+    """The content of a pair of brackets. The root has no brackets and holds the whole input."""
 
     opens: bytes
     inside: tuple[bytes | Group, ...]
 
 
 class Brackets:
-    """The format, and its grammar: groups hold groups, and what stands between these."""
+    """The `Format` and `Grammar` of brackets. A group contains groups and the text between them."""
 
     name = "brackets"
 
@@ -32,7 +32,7 @@ class Brackets:
         self._kinds = {bytes((kind,)) for kind in kinds}
 
     def parse(self, case: bytes) -> Group:
-        """The tree; ValueError when no bracket opens, one does not match, or they are too many."""
+        """Return the tree; raise ValueError if brackets are absent, unbalanced or too many."""
         opened: list[tuple[bytes, list[bytes | Group]]] = [(b"", [])]
         ends = {CLOSES[kind]: kind for kind in self._kinds}
         groups = 0
@@ -58,18 +58,18 @@ class Brackets:
         return Group(b"", tuple(opened[0][1]))
 
     def dumps(self, shape: bytes | Group) -> bytes:
-        """The text of the tree."""
+        """Return the bytes of the tree."""
         if isinstance(shape, bytes):
             return shape
         inside = b"".join([self.dumps(part) for part in shape.inside])
         return shape.opens + inside + CLOSES.get(shape.opens, b"")
 
     def inside(self, node: Any) -> tuple[Any, ...]:
-        """Nodes inside a group."""
+        """Return the children of a group; plain text has none."""
         return node.inside if isinstance(node, Group) else ()
 
     def holding(self, node: Any, inside: tuple[Any, ...]) -> Any:
-        """Group with these brackets around something else."""
+        """Return a group with the same brackets and other children."""
         return Group(node.opens, inside)
 
 
@@ -84,4 +84,4 @@ def _plainer(root: Any, path: Path) -> Iterator[Any]:
 
 
 plainer = everywhere(BRACKETS, "plainer", _plainer)
-"""Make round brackets of all."""
+"""A pass that replaces other kinds of brackets with parentheses."""

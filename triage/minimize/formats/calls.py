@@ -1,4 +1,4 @@
-"""Reduces what a function of this process judges, within a time limit."""
+"""Minimizes an input against a predicate that runs in this process, within a time limit."""
 
 from __future__ import annotations
 
@@ -11,15 +11,17 @@ from fuzzfarm.triage.minimize.search import Calling, Search, TimeIsUp
 
 
 class _Timed(Calling):
-    """A judge that calls a function until its time is over."""
+    """A `Judge` that calls a predicate, until a deadline."""
 
     def __init__(self, shows: Callable[[bytes], bool], end_s: float) -> None:
         super().__init__(shows)
         self._end_s = end_s
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
-        """Index of the first wanted case, tried one after the other; TimeIsUp when there is no
-        time for more."""
+        """Return the index of the first case whose verdict is `wanted`, or None.
+
+        Raise TimeIsUp at the deadline.
+        """
         return super().find(self._in_time(cases), wanted)
 
     def _in_time(self, cases: Iterator[bytes]) -> Iterator[bytes]:
@@ -36,10 +38,10 @@ def reduce_by(
     seconds: float,
     order: Callable[[bytes], Any] | None = None,
 ) -> tuple[bytes, bool]:
-    """`data` made smaller by the passes while `shows` holds; whether nothing smaller is left.
-    `order`: as of `Search`.
+    """Reduce `data` with the passes while the predicate `shows` holds.
 
-    ValueError when `shows` does not hold of `data`.
+    Return the smallest input and whether the reduction finished in time. `order` is passed to
+    `Search`. Raise ValueError if `shows(data)` is false.
     """
     if not shows(data):
         raise ValueError("what is to be made smaller does not fail")

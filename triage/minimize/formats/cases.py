@@ -1,7 +1,7 @@
-"""Test cases of Hypothesis: a row of choices, made smaller in the order of its own shrinker.
+"""Minimizes Hypothesis test cases, which are sequences of choices, in its shrinker's order.
 
-Fewer choices go before simpler ones; a number is simpler the nearer it is to 0, a text the shorter
-it is. What the bytes look like in which choices are stored does not matter.
+Fewer choices come first, then simpler ones. A number is simpler if it is nearer to 0, and a string
+if it is shorter. The size of the serialized bytes does not matter.
 """
 
 from __future__ import annotations
@@ -30,45 +30,45 @@ from fuzzfarm.triage.minimize.problem import Pass, Problem, compose
 from fuzzfarm.triage.minimize.search import RANKS
 
 Choices = tuple[Any, ...]
-"""Bools, whole numbers, floats, texts and bytes, as a test drew them."""
+"""The booleans, integers, floats, strings and bytes that a test drew, in order."""
 Outlines = Callable[[bytes, bool], Outline]
-"""Function from a stored test case, and whether spare steps are wanted, to its outline."""
+"""A function that returns a stored test case's outline, with alternative steps if asked."""
 
 FEW_STEPS = 6
-"""Steps of a test case, at most, in place of which a single other one is tried."""
+"""The most steps of a test case for which replacing all of them by one other step is tried."""
 VERY_FEW_STEPS = 3
-"""Steps, at most, where one is tried in place of each two, too: a place costs hundreds of tries."""
+"""The most steps for which each adjacent pair is also replaced, at hundreds of attempts a pair."""
 COUNTS_UP_TO = 64
-"""Choices of a test case in which any number may be the count of what follows it."""
+"""The most choices of a test case in which each integer is tried as a count of what follows."""
 MAX_ITEM = 3
-"""Choices of one counted item, at most."""
+"""The most choices that make up one counted item."""
 _RULE = re.compile(r"(?:(?<=F)|(?<=Fi))i(?=[Fb])")
-"""The number of a rule, among the kinds of choices: False, other booleans, integers."""
+"""The pattern of a rule index in a string of choice types (F: False, b: True, i: integer)."""
 SIMPLE = "0a A\n\0"
-"""Tried for every letter and byte."""
+"""The replacements that are tried for each character and byte."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Cases:
-    """The format of stored test cases; `head` stands before the choices: which test they are of."""
+    """The `Format` of stored test cases. `head` precedes the choices and names their test."""
 
     head: bytes = b""
     outline: Outlines | None = None
     name: str = "choices"
 
     def parse(self, case: bytes) -> Choices:
-        """The choices; ValueError when the bytes are no test case."""
+        """Return the choices; raise ValueError if the bytes are not a test case."""
         choices = choices_from_bytes(case[len(self.head) :])
         if choices is None or not case.startswith(self.head):
             raise ValueError("no test case")
         return tuple(choices)
 
     def dumps(self, shape: Choices) -> bytes:
-        """The bytes in which Hypothesis stores them, behind the head."""
+        """Return `head` followed by the choices in Hypothesis's serialization."""
         return self.head + choices_to_bytes(shape)
 
     def order(self, case: bytes) -> Any:
-        """A key that is less for a simpler test case; None when the bytes are none."""
+        """Return a sort key that puts simpler test cases first, or None for invalid bytes."""
         try:
             choices = self.parse(case)
         except ValueError:
@@ -76,7 +76,7 @@ class Cases:
         return len(choices), tuple(map(_plainness, choices))
 
     def passes(self) -> tuple[Pass[bytes], ...]:
-        """All passes, coarse to fine."""
+        """Return all passes, from coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
             *(self._parts, self._other_steps, cut_tail, blocks, counted, windows, pairs),
             *(numbers, together, contents),
@@ -84,8 +84,11 @@ class Cases:
         return tuple(compose(self, pass_) for pass_ in several)
 
     def _parts(self, problem: Problem[Choices]) -> None:
-        """Leave out whole steps of a machine, or whole items of lists. Any other cut shifts what
-        is read behind it, and a slow test has time for few tries."""
+        """Remove whole steps of a state machine, or whole items of lists.
+
+        Any other deletion changes how the later choices are read, and a slow test allows only few
+        attempts.
+        """
         told = self._outline(problem.current)
         parts = _parsed((told.beginning, *told.steps))
         plain = tuple(itertools.chain(*parts))
@@ -97,8 +100,11 @@ class Cases:
             _known_items(problem, told.lists)
 
     def _other_steps(self, problem: Problem[Choices]) -> None:
-        """Put one step in place of all, or of two neighbours. Where none can be left out, another
-        rule, or other arguments, may still do the work of several."""
+        """Replace all steps, or two adjacent steps, with one other step.
+
+        Even if no step can be removed, another rule or other arguments may have the effect of
+        several steps.
+        """
         is_machine = self.outline is not None and len(_step_starts(problem.current)) > 2
         if not is_machine or not 1 < len(self._outline(problem.current).steps) <= FEW_STEPS:
             return
@@ -108,7 +114,7 @@ class Cases:
         places = range(len(steps) - 1 if len(steps) <= VERY_FEW_STEPS else 0)
         kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in places)]
         ways = ((beginning, *before, one, *behind) for before, behind in kept for one in spare)
-        problem.first((*[*itertools.chain(*way)][:-1], True) for way in ways)  # True: it stops
+        problem.first((*[*itertools.chain(*way)][:-1], True) for way in ways)  # True stops it
 
     def _outline(self, case: Choices, *, spare: bool = False) -> Outline:
         return self.outline(self.dumps(case), spare) if self.outline else Outline()
@@ -121,13 +127,13 @@ def _parsed(parts: Iterable[bytes]) -> list[Choices]:
 def _known_steps(problem: Problem[Choices], beginning: Choices, steps: list[Choices]) -> None:
     def joined(numbers: list[int]) -> Choices:
         case = tuple(itertools.chain(beginning, *(steps[number] for number in numbers)))
-        return case if numbers[-1] == len(steps) - 1 else (*case[:-1], True)  # the machine stops
+        return case if numbers[-1] == len(steps) - 1 else (*case[:-1], True)  # True stops it
 
     _fewest(problem, len(steps), joined)
 
 
 def _known_items(problem: Problem[Choices], lists: Sequence[Sequence[Item]]) -> None:
-    """Leave out items of each list that is still there; places are those of the current case."""
+    """Remove items from each remaining list. Item positions refer to the case at the start."""
     whole = problem.current
     gone: set[int] = set()
 
@@ -147,8 +153,11 @@ def _known_items(problem: Problem[Choices], lists: Sequence[Sequence[Item]]) -> 
 def _fewest(
     problem: Problem[Choices], count: int, joined: Callable[[list[int]], Choices]
 ) -> list[int]:
-    """Numbers of those of `count` parts that are needed: one alone, or what is left when runs of
-    them are left out until not one can go. `joined` makes a test case of some."""
+    """Return the indexes of the parts, out of `count`, that the failure needs.
+
+    Try each part alone, and then remove ever smaller runs of parts until none can be removed.
+    `joined` builds a test case from a list of indexes.
+    """
     kept = list(range(count))
     alone = problem.first(joined([number]) for number in reversed(kept))
     if alone is not None:
@@ -166,40 +175,43 @@ def _fewest(
 
 
 def _guessed_steps(problem: Problem[Choices]) -> None:
-    """Leave out what looks like steps, where no execution tells them."""
+    """Remove runs of choices that look like steps, for test cases that have no outline."""
     size = len(_step_starts(problem.current)) // 2
     while size:
         number = 0
         while number < len(starts := _step_starts(problem.current)) - 1:
             case = problem.current
-            ends = starts[min(number + size, len(starts) - 1) :][:2]  # one of them may be none
+            ends = starts[min(number + size, len(starts) - 1) :][:2]  # either may be a false start
             if problem.first(_without_steps(case, starts[number], end) for end in ends) is None:
                 number += size
         size //= 2
 
 
 def _step_starts(case: Choices) -> list[int]:
-    """Places where a machine may draw a rule, and the end. Hypothesis draws False to go on, the
-    number of a rule, and whether that is switched off; before the first, how many rules are."""
+    """Return the positions at which a state machine may draw a rule, and the end position.
+
+    For each step, Hypothesis draws False (continue), the rule's index, and whether that rule is
+    disabled. Before the first rule, it also draws how many rules are disabled.
+    """
     kinds = "".join("F" if one is False else type(one).__name__[0] for one in case)
     return [*(found.start() for found in _RULE.finditer(kinds)), len(case)]
 
 
 def _without_steps(case: Choices, start: int, end: int) -> Choices:
     if end == len(case):
-        return (*case[: start - 1], True)  # the machine stops
+        return (*case[: start - 1], True)  # True stops the state machine
     return (*case[:start], *case[end:])
 
 
 def counted(problem: Problem[Choices]) -> None:
-    """Lower a number by one and leave out a few choices behind it: a count and one of its items."""
+    """Decrement an integer and remove a few later choices, as for a count and one of its items."""
     while len(problem.current) <= COUNTS_UP_TO:
         if problem.first(_one_item_less(problem.current)) is None:
             return
 
 
 def numbers(problem: Problem[Choices]) -> None:
-    """Bring every number as near to 0 as it goes, from the last to the first."""
+    """Move every number as near to 0 as possible, from the last to the first."""
     for at in reversed(range(len(problem.current))):
         choice = problem.current[at]
         if isinstance(choice, bool):
@@ -211,7 +223,7 @@ def numbers(problem: Problem[Choices]) -> None:
 
 
 def together(problem: Problem[Choices]) -> None:
-    """Lower numbers that are equal, or neighbours, by the same amount."""
+    """Lower equal or adjacent integers together, by the same amount."""
     case = problem.current
     whole = [at for at, choice in enumerate(case) if type(choice) is int and choice > 0]
     equal = {number: tuple(at for at in whole if case[at] == number) for number in set(case) - {0}}
@@ -221,7 +233,7 @@ def together(problem: Problem[Choices]) -> None:
 
 
 def contents(problem: Problem[Choices]) -> None:
-    """Make texts and bytes shorter, then simpler."""
+    """Make strings and bytes shorter, and then simpler."""
     for at in reversed(range(len(problem.current))):
         for pass_ in (cut_tail, cut_head, blocks, windows, _plainer):
             compose(_Content(problem.current, at), pass_)(problem)
@@ -229,7 +241,7 @@ def contents(problem: Problem[Choices]) -> None:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Content:
-    """One text of a test case, or bytes, as a sequence; all else stays."""
+    """A `Format` that exposes one string or bytes choice of a test case as a sequence."""
 
     case: Choices
     at: int
@@ -262,7 +274,7 @@ def _one_item_less(case: Choices) -> Iterator[Choices]:
 
 
 def _lower(problem: Problem[Choices], places: tuple[int, ...]) -> None:
-    """Bring the numbers at these places nearer to 0 by the same amount."""
+    """Move the integers at these positions towards 0 by the same amount."""
     case = problem.current
     if places[-1] >= len(case) or any(type(case[at]) is not int for at in places):
         return
@@ -283,7 +295,7 @@ def _lower(problem: Problem[Choices], places: tuple[int, ...]) -> None:
 
 
 def _lower_float(problem: Problem[Choices], at: int) -> None:
-    """Make it a whole number if one will do, and that as near to 0 as it goes."""
+    """Replace a float with a whole number if possible, and move that number towards 0."""
     choice = problem.current[at]
     if not math.isfinite(choice):
         problem.first(_with(problem.current, (at,), number) for number in (0.0, 1.0, 1e300))
@@ -305,7 +317,7 @@ def _with(case: Choices, places: tuple[int, ...], choice: Any) -> Choices:
 
 
 def _plainness(choice: Any) -> tuple[Any, ...]:
-    """Orders choices of all types totally."""
+    """Return a sort key that orders choices of all types, the simplest first."""
     match choice:
         case bool():
             return 0, choice

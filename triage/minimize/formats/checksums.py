@@ -1,4 +1,4 @@
-"""Inputs whose first or last bytes are a checksum of the others, which is made anew."""
+"""Formats for inputs that begin or end with a checksum, which is recomputed for each candidate."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from collections.abc import Callable
 from typing import Literal
 
 MIN_BYTES = 4
-"""Shorter inputs have a right checksum by luck, and need none."""
+"""The shortest input that is tested for a checksum. Shorter ones match by chance."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Checksum:
-    """The format: the payload alone; ValueError where the checksum is not right."""
+    """A `Format` that exposes the payload of an input with a valid checksum."""
 
     name: str
     width: int
@@ -24,7 +24,7 @@ class Checksum:
     compute: Callable[[bytes], int]
 
     def parse(self, case: bytes) -> bytes:
-        """The payload."""
+        """Return the payload; raise ValueError if the checksum is wrong."""
         width = self.width
         payload = case[width:] if self.leads else case[:-width]
         if len(case) < MIN_BYTES or self.dumps(payload) != case:
@@ -32,7 +32,7 @@ class Checksum:
         return payload
 
     def dumps(self, shape: bytes) -> bytes:
-        """The payload with its checksum."""
+        """Return the payload with its checksum."""
         field = (self.compute(shape) % (1 << 8 * self.width)).to_bytes(self.width, self.order)
         return field + shape if self.leads else shape + field
 

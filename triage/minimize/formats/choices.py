@@ -1,7 +1,7 @@
-"""Hypothesis choices made smaller by Hypothesis's own shrinker, for any strategy and any question.
+"""Minimizes choices with Hypothesis's own shrinker, for any strategy and any predicate.
 
-A drawn value is a function of the choices that its strategy made. The shrinker works on these, so
-every candidate is a value that the strategy can draw: no format needs to be known.
+A drawn value is a function of the choices that its strategy made. The shrinker works on those
+choices, so every candidate is a value that the strategy can draw, and no format has to be known.
 """
 
 from __future__ import annotations
@@ -28,16 +28,17 @@ from fuzzfarm.harness.engines.choices.shrink import run_shrinker
 V = TypeVar("V")
 
 Choices = tuple[ChoiceT, ...]
-"""What one strategy drew, in order: bools, whole numbers, floats, texts and bytes."""
+"""The booleans, integers, floats, strings and bytes that a strategy drew, in order."""
 
 MAX_ROUNDS = 20
-"""Runs of the shrinker, which ends each by itself after 500 steps."""
-_ORIGIN = InterestingOrigin(AssertionError, None, None, (), ())  # one: the caller tells bugs apart
+"""The most runs of the shrinker, which stops each run after 500 steps."""
+# One origin is enough: the caller's predicate distinguishes bugs.
+_ORIGIN = InterestingOrigin(AssertionError, None, None, (), ())
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Drawn(Generic[V]):
-    """The smallest known choices and their value; `finished`: the shrinker found no smaller."""
+    """The smallest known choices and their value. `finished` means that shrinking converged."""
 
     choices: Choices
     value: V
@@ -46,12 +47,12 @@ class Drawn(Generic[V]):
 
     @property
     def data(self) -> bytes:
-        """The choices as bytes, which a seed may be given as."""
+        """The serialized choices, which `minimize_choices` accepts as a seed."""
         return choices_to_bytes(self.choices)
 
 
 class _Over(BaseException):
-    """The time is over. No Exception: nothing on the way may take it for a failure."""
+    """The time is up. This is not an `Exception`, so that no handler mistakes it for a failure."""
 
 
 def minimize_choices(
@@ -62,11 +63,12 @@ def minimize_choices(
     seconds: float = 60.0,
     rounds: int = MAX_ROUNDS,
 ) -> Drawn[V]:
-    """The smallest choices of `strategy` whose value is `interesting`, as the shrinker finds them.
+    """Return the smallest choices of `strategy` that the shrinker finds with an `interesting`
+    value.
 
-    `seed` are the choices to start from, or their bytes; ValueError when they draw no interesting
-    value. Ends after `seconds`, or when `interesting` changes its answer, with what is known by
-    then. The same result every time, if time suffices.
+    `seed` holds the starting choices or their bytes. Raise ValueError if its value is not
+    interesting. After `seconds`, or if `interesting` is flaky, return the best result so far. Given
+    enough time, the result is deterministic.
     """
     choices = choices_from_bytes(seed) if isinstance(seed, bytes) else tuple(seed)
     if choices is None:
@@ -85,7 +87,7 @@ def minimize_choices(
 
 
 class _Search(Generic[V]):
-    """The runs of the shrinker, and the best that they found."""
+    """Repeated runs of the shrinker, and their best result."""
 
     def __init__(
         self, strategy: SearchStrategy[V], interesting: Callable[[V], bool], end_s: float
@@ -93,7 +95,7 @@ class _Search(Generic[V]):
         self._strategy = strategy
         self._interesting = interesting
         self._end_s = end_s
-        # Older releases have no such parameter, later ones require it.
+        # Older Hypothesis releases lack this parameter, and later ones require it.
         named = "wrapped_test" in inspect.signature(BuildContext).parameters
         self._context: dict[str, Any] = {"wrapped_test": interesting} if named else {}
         self.best: Drawn[V] | None = None
@@ -102,10 +104,10 @@ class _Search(Generic[V]):
         self.over = False
 
     def run(self, choices: Choices) -> None:
-        """Shrink from `choices` until the shrinker ends or time is over."""
+        """Shrink from `choices` until the shrinker stops or the time is up."""
         try:
             run_shrinker(self._execute, choices)
-        except (_Over, Flaky):  # the runner may take the end of time for an answer that changed
+        except (_Over, Flaky):  # the runner may report the timeout as flakiness
             self.over = True
 
     def _execute(self, data: ConjectureData) -> None:

@@ -1,6 +1,7 @@
-"""Dialogs with a server made small: messages are dropped, merged with their neighbour, shortened.
+"""Minimizes message sequences by dropping, merging and shortening messages.
 
-Their text is that of `fuzzfarm.targets.toolkit.wire.dialogs`; how long it is does not matter.
+The stored text format is defined in `fuzzfarm.targets.toolkit.wire.dialogs`. The length of that
+text does not affect which sequence counts as smaller.
 """
 
 from __future__ import annotations
@@ -22,26 +23,29 @@ _INSIDE: Final[tuple[Pass[bytes], ...]] = (
     *(cut_tail, cut_head, compose(_TOKENS, blocks), blocks),
     *(ascii_lengths, ascii_counts, ascii_numbers, windows, zeros, simpler),
 )
-"""Passes that make the bytes of one message smaller."""
+"""The passes that reduce the bytes of one message."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Dialogs:
-    """The format of stored dialogs."""
+    """The `Format` of stored message sequences."""
 
     name: str = "dialog"
 
     def parse(self, case: bytes) -> Dialog:
-        """The messages; ValueError when a line is none."""
+        """Return the messages; raise ValueError if a line is not a valid message."""
         return read(case)
 
     def dumps(self, shape: Dialog) -> bytes:
-        """One line for each message."""
+        """Return the text, with one line for each message."""
         return write(shape)
 
     def order(self, case: bytes) -> Any:
-        """A key that is less for fewer messages, then for fewer bytes and connections, then for
-        simpler bytes; None for no dialog."""
+        """Return a sort key, or None if the bytes are not a message sequence.
+
+        The key compares the number of messages, their total size, their connections and their
+        bytes.
+        """
         try:
             dialog = read(case)
         except ValueError:
@@ -54,7 +58,7 @@ class Dialogs:
         )
 
     def passes(self) -> tuple[Pass[bytes], ...]:
-        """All passes, coarse to fine."""
+        """Return all passes, from coarse to fine."""
         several: tuple[Pass[Dialog], ...] = (
             *(cut_tail, cut_head, blocks, windows, pairs, merge, renumber, shorten),
         )
@@ -62,7 +66,7 @@ class Dialogs:
 
 
 def merge(problem: Problem[Dialog]) -> None:
-    """Make one message of two neighbours in the same direction."""
+    """Merge adjacent messages that have the same direction."""
     begin = 0
     while True:
         dialog = problem.current
@@ -78,7 +82,7 @@ def merge(problem: Problem[Dialog]) -> None:
 
 
 def renumber(problem: Problem[Dialog]) -> None:
-    """Number connections in their order, and let one do what two did."""
+    """Number the connections consecutively, and try to merge each into an earlier one."""
     numbers = list(dict.fromkeys(one.connection for one in problem.current))
     problem.is_interesting(
         _numbered(problem.current, {old: new for new, old in enumerate(numbers, 1)})
@@ -88,14 +92,14 @@ def renumber(problem: Problem[Dialog]) -> None:
 
 
 def shorten(problem: Problem[Dialog]) -> None:
-    """Make every message smaller, as the bytes and the tokens that it is."""
+    """Reduce the content of every message, as bytes and as tokens."""
     for index in reversed(range(len(problem.current))):
         for pass_ in _INSIDE:
             compose(_One(problem.current, index), pass_)(problem)
 
 
 def _numbered(dialog: Dialog, numbers: Mapping[int, int]) -> Dialog:
-    """The dialog with these numbers of connections in place of others."""
+    """Return the messages with their connection numbers replaced according to `numbers`."""
     return tuple(
         dataclasses.replace(one, connection=numbers.get(one.connection, one.connection))
         for one in dialog
@@ -110,7 +114,7 @@ def _merged(dialog: Dialog, at: int) -> Dialog:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _One:
-    """A dialog seen as the bytes of one of its messages; all others stay."""
+    """A `Format` that exposes the bytes of one message of a sequence."""
 
     dialog: Dialog
     index: int

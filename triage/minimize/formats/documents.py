@@ -1,6 +1,6 @@
-"""JSON as a tree: members and items are left out, values replaced by simpler ones or their inside.
+"""Minimizes JSON as a tree: removes members and items, and simplifies or unwraps values.
 
-The document may stand in the midst of other bytes, as the body of a message does.
+The document may be surrounded by other bytes, as the body of a message is.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from typing import Any
 from fuzzfarm.triage.minimize.formats.trees import Grammar, Path, at, everywhere, put
 
 MAX_DEPTH = 100
-"""Deeper documents are left to other passes."""
+"""The deepest nesting that is parsed. Deeper documents are left to other passes."""
 MAX_BEGINNINGS = 16
-"""Brackets in surrounding bytes that a document is looked for at."""
+"""The most opening brackets in an input that are tried as the start of a document."""
 _MAX_DIGITS = 20
 
 _BEGINNING = re.compile(r"[{\[]")
@@ -24,7 +24,7 @@ _BEGINNING = re.compile(r"[{\[]")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Member:
-    """A name and a value of an object."""
+    """A key and its value in a JSON object."""
 
     key: str
     value: Any
@@ -32,21 +32,21 @@ class Member:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Object:
-    """Members in order, the same name as often as it was there."""
+    """A JSON object, with its members in order and duplicate keys preserved."""
 
     members: tuple[Member, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Literal:
-    """A number as it was written."""
+    """A JSON number in its original spelling."""
 
     text: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Document:
-    """A value (`Object`, tuple, str, `Literal`, bool, None), and what stands around it."""
+    """A JSON value (`Object`, tuple, str, `Literal`, bool or None), and the text around it."""
 
     before: str
     value: Any
@@ -54,12 +54,12 @@ class Document:
 
 
 class Json:
-    """The format, and its grammar."""
+    """The `Format` and `Grammar` of JSON."""
 
     name = "json"
 
     def parse(self, case: bytes) -> Document:
-        """The outermost document; ValueError when there is none. Bytes that are no UTF-8 stay."""
+        """Return the outermost document, or raise ValueError. Invalid UTF-8 is preserved."""
         text = case.decode("utf-8", "surrogateescape")
         for number, found in enumerate(_BEGINNING.finditer(text)):
             if number == MAX_BEGINNINGS:
@@ -75,14 +75,14 @@ class Json:
         raise ValueError("no JSON")
 
     def dumps(self, shape: Any) -> bytes:
-        """The shortest text of the document; ValueError for a member outside an object."""
+        """Return the document as compact JSON; raise ValueError if the tree is not valid JSON."""
         if not isinstance(shape, Document):
             raise ValueError("no document")
         text = shape.before + "".join(_written(shape.value)) + shape.after
         return text.encode("utf-8", "surrogateescape")
 
     def inside(self, node: Any) -> tuple[Any, ...]:
-        """Members, items, the value of a member or of the document."""
+        """Return a node's children: members, items, or the value of a member or document."""
         match node:
             case Object(members):
                 return members
@@ -93,7 +93,7 @@ class Json:
         return ()
 
     def holding(self, node: Any, inside: tuple[Any, ...]) -> Any:
-        """Node of this kind around something else; ValueError when it cannot hold that."""
+        """Return the node with other children; raise ValueError if it cannot hold them."""
         match node:
             case Object():
                 return Object(inside)
@@ -123,7 +123,7 @@ _DECODER = json.JSONDecoder(
 
 
 def _immutable(value: Any, depth: int) -> Any:
-    """The value with tuples for lists; ValueError when it is too deep."""
+    """Return the value with lists turned into tuples; raise ValueError if it is too deep."""
     if depth == 0:
         raise ValueError("too deep")
     match value:
@@ -163,7 +163,7 @@ def _written(value: Any) -> Iterator[str]:
 
 
 def _text(value: str) -> str:
-    """Quoted; a lone surrogate that was an escape stays one, a byte that is no UTF-8 a byte."""
+    """Return a JSON string in which escaped lone surrogates and invalid UTF-8 keep their form."""
     return _LONE.sub(lambda found: f"\\u{ord(found[0]):04x}", json.dumps(value, ensure_ascii=False))
 
 
@@ -172,7 +172,7 @@ _SIMPLEST = (Literal("0"), "", (), Object(()), True, None)
 
 
 def simpler_values(grammar: Grammar, root: Any, path: Path) -> Iterator[Any]:
-    """The root with simpler values in the place of the one at `path`, simplest first."""
+    """Yield copies of the tree with a simpler value at `path`, the simplest first."""
     node = at(grammar, root, path)
     for other in _SIMPLEST:
         yield put(grammar, root, path, other)
@@ -184,11 +184,14 @@ def simpler_values(grammar: Grammar, root: Any, path: Path) -> Iterator[Any]:
 
 
 def _simpler(root: Any, path: Path) -> Iterator[Any]:
-    """Values in the place of the one here, simplest first; a document loses what is around it."""
+    """Yield copies of the tree with the node at `path` simplified, the simplest first.
+
+    A document loses the text around it, and a member gets a shorter key.
+    """
     node = at(JSON, root, path)
     match node:
         case Document(before, value, after):
-            yield node  # written in the shortest way
+            yield node  # the same document without whitespace
             yield Document("", value, "")
             yield Document(before, value, "")
             yield Document("", value, after)
@@ -200,7 +203,7 @@ def _simpler(root: Any, path: Path) -> Iterator[Any]:
 
 
 def _lower(digits: str) -> Iterator[str]:
-    """Whole numbers nearer to 0: fewer digits first, then by halves."""
+    """Yield integers nearer to 0: first those with fewer digits, then in halving steps."""
     sign = "-" if digits.startswith("-") else ""
     size = len(digits) - len(sign)
     if sign:
@@ -221,4 +224,4 @@ def _cuts(text: str) -> Iterator[str]:
 
 
 simpler = everywhere(JSON, "simpler", _simpler)
-"""Put simpler values and shorter names in the place of others."""
+"""A pass that simplifies values and shortens keys."""

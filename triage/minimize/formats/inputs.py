@@ -1,4 +1,4 @@
-"""Rows of inputs that one process runs: fewer inputs first, then each of them smaller."""
+"""Minimizes a sequence of inputs that run in one process: drops inputs, then reduces each."""
 
 from __future__ import annotations
 
@@ -16,30 +16,30 @@ Inputs = tuple[bytes, ...]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Rows:
-    """The format of a row; `passes_of_one` make a single input smaller, in the order of `key`."""
+    """The `Format` of an input sequence. `passes_of_one` reduce a single input."""
 
     passes_of_one: tuple[Pass[bytes], ...]
     key: Callable[[bytes], Any] = shortlex
-    """Sort key of one input, less for a smaller one; None for bytes that are no input."""
+    """The sort key of one input, smallest first; it returns None for an invalid input."""
     name: str = "inputs"
 
     def parse(self, case: bytes) -> Inputs:
-        """The inputs; a single one stands for itself."""
+        """Return the inputs. A plain input is a sequence of one."""
         return input_sequences.split(case)
 
     def dumps(self, shape: Inputs) -> bytes:
-        """The row as text; ValueError for none at all."""
+        """Return the stored form of the sequence; raise ValueError if it is empty."""
         if not shape:
             raise ValueError("a row has inputs")
         return input_sequences.joined(shape)
 
     def order(self, case: bytes) -> Any:
-        """A key that is less for fewer inputs, and then for smaller ones; None for no row."""
+        """Return a sort key by the number of inputs and then their keys; None if one is invalid."""
         keys = tuple(map(self.key, self.parse(case)))
         return None if None in keys else (len(keys), keys)
 
     def passes(self) -> tuple[Pass[bytes], ...]:
-        """All passes, coarse to fine."""
+        """Return all passes, from coarse to fine."""
         return (compose(self, blocks), compose(self, windows), compose(self, self._each))
 
     def _each(self, problem: Problem[Inputs]) -> None:
@@ -50,7 +50,7 @@ class Rows:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _One:
-    """One input of a row; all others stay."""
+    """A `Format` that exposes one input of a sequence."""
 
     row: Inputs
     at: int

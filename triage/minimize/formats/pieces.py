@@ -1,6 +1,6 @@
-"""Inputs as a row of pieces that are left out whole: paragraphs, lines, tokens.
+"""Splits an input into pieces that are removed whole: paragraphs, lines or tokens.
 
-Every splitter here gives pieces that join to the input, so nothing else changes.
+Each splitter's pieces concatenate to the input, so splitting changes nothing.
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ Split = Callable[[bytes], list[bytes]]
 Pieces = tuple[bytes, ...]
 
 MAX_PIECES = 8192
-"""An input of more is left to other passes until it is smaller."""
+"""The most pieces of an input. An input with more is left to other passes until it is smaller."""
 MAX_NAMES = 256
-"""Different pieces that are tried to be renamed."""
+"""The most distinct repeated pieces that are tried for renaming or removal."""
 NAMES = (b"0", b"1", b"a", b"b", b"x")
-"""Short pieces to put in the place of others."""
+"""The short replacements for a piece."""
 SWAPS_UP_TO = 512
-"""Pieces of which each is tried to be swapped."""
+"""The most pieces of an input on which the `swap` pass runs."""
 COUNTS_UP_TO = 200
-"""Pieces in which any number may count others."""
+"""The most pieces of an input on which the `counted` pass runs."""
 MAX_COUNTED = 64
-"""Pieces after a number at which what it counts may begin."""
+"""The maximum distance, in pieces, between a count and an item that it counts."""
 MAX_PART = 4
-"""Pieces of one counted part, at most."""
+"""The most pieces that make up one counted item."""
 
 _TOKEN = re.compile(
     rb"""
@@ -46,7 +46,7 @@ _NUMBER = re.compile(rb"[^0-9]*([0-9]{1,9})[^0-9]*")
 
 
 def paragraphs(data: bytes) -> list[bytes]:
-    """Pieces that blank lines end.
+    """Split the data after each blank line.
 
     >>> paragraphs(b"a\\nb\\n\\nc")
     [b'a\\nb\\n\\n', b'c']
@@ -55,12 +55,12 @@ def paragraphs(data: bytes) -> list[bytes]:
 
 
 def lines(data: bytes) -> list[bytes]:
-    """Lines with their ends."""
+    """Split the data into lines, keeping the line endings."""
     return [line for line in re.findall(rb"[^\n]*\n?", data) if line]
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Words, numbers, quoted texts, blanks, single characters: what most languages tell apart.
+    """Split the data into words, numbers, quoted strings, whitespace and single characters.
 
     >>> tokens(b"f(x1, 'a b')")
     [b'f', b'(', b'x1', b',', b' ', b"'a b'", b')']
@@ -70,35 +70,39 @@ def tokens(data: bytes) -> list[bytes]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """The format of inputs as pieces."""
+    """A `Format` that splits an input into pieces with the function `split`."""
 
     name: str
     split: Split
 
     def parse(self, case: bytes) -> Pieces:
-        """The pieces; ValueError when they are not two at least, too many, or join to another."""
+        """Return the pieces.
+
+        Raise ValueError if there are fewer than two or too many, or if they do not concatenate to
+        the input.
+        """
         pieces = tuple(self.split(case))
         if not 2 <= len(pieces) <= MAX_PIECES or b"".join(pieces) != case:
             raise ValueError(f"no {self.name}")
         return pieces
 
     def dumps(self, shape: Pieces) -> bytes:
-        """The pieces joined."""
+        """Return the concatenated pieces."""
         return b"".join(shape)
 
 
 def rename(problem: Problem[Pieces]) -> None:
-    """Put something shorter in the place of a piece everywhere it occurs: a name and its uses."""
+    """Replace all occurrences of a piece with a shorter one, as when renaming a variable."""
     _tried_for_each(problem, _renamed)
 
 
 def forget(problem: Problem[Pieces]) -> None:
-    """Leave a piece out everywhere it occurs."""
+    """Remove all occurrences of a piece at once."""
     _tried_for_each(problem, lambda pieces, name: iter((_replaced(pieces, name, b""),)))
 
 
 def swap(problem: Problem[Pieces]) -> None:
-    """Put a simpler piece of the same input, or nearly nothing, in the place of a single one."""
+    """Replace a single piece with `0` or with a short piece from the same input."""
     begin = 0
     while begin < len(problem.current) <= SWAPS_UP_TO:
         pieces = problem.current
@@ -118,7 +122,7 @@ def swap(problem: Problem[Pieces]) -> None:
 
 
 def counted(problem: Problem[Pieces]) -> None:
-    """Leave pieces out and lower a number before them by one: a count and one of its parts."""
+    """Remove pieces and decrement an earlier number, as for a count and one of its items."""
     while problem.first(_one_less(problem.current)) is not None:
         pass
 
@@ -140,7 +144,7 @@ def _one_less(pieces: Pieces) -> Iterator[Pieces]:
 def _tried_for_each(
     problem: Problem[Pieces], ideas: Callable[[Pieces, bytes], Iterator[Pieces]]
 ) -> None:
-    """Adopt for every piece that occurs twice or more, the longest first, the first good idea."""
+    """For each repeated piece, longest first, adopt the first interesting candidate of `ideas`."""
     for name in _repeated(problem.current):
         if name in problem.current:
             problem.first(ideas(problem.current, name))

@@ -1,6 +1,6 @@
-"""Passes for trees of any language: leave nodes out, put a node's inside in its place.
+"""Passes for trees of any language: remove nodes, or replace a node with its children.
 
-A `Grammar` says what is inside a node; the passes know nothing else of it.
+The passes access nodes only through a `Grammar`, which lists and replaces a node's children.
 """
 
 from __future__ import annotations
@@ -13,32 +13,32 @@ from fuzzfarm.triage.minimize.passes.sequences import blocks
 from fuzzfarm.triage.minimize.problem import Pass, Problem, compose
 
 MAX_NODES = 2_000
-"""A larger tree is left to other passes."""
+"""The most nodes that a pass visits. The rest of a larger tree is left to other passes."""
 
 Path = tuple[int, ...]
-"""Which inside of which inside…, from the root."""
+"""The child indexes that lead from the root to a node."""
 
 
 class Grammar(Protocol):
-    """How the nodes of one language hold others. Nodes are immutable."""
+    """The tree structure of one language. Nodes are immutable."""
 
     @property
     def name(self) -> str:
-        """One word, for people."""
+        """A one-word name for display."""
 
     def inside(self, node: Any) -> tuple[Any, ...]:
-        """The nodes directly inside; none for a leaf."""
+        """Return the node's children; a leaf has none."""
 
     def holding(self, node: Any, inside: tuple[Any, ...]) -> Any:
-        """The node with something else inside; ValueError when it cannot hold that."""
+        """Return the node with other children; raise ValueError if it cannot hold them."""
 
 
 def shed(grammar: Grammar) -> Pass[Any]:
-    """A pass that leaves nodes out, blocks of neighbours first, from the root downwards."""
+    """Return a pass that removes nodes from the root downwards, blocks of siblings first."""
 
     def shed(problem: Problem[Any]) -> None:
         waiting: list[Path] = [()]
-        # Indexes stay right: what is inside a node changes before its own paths are made.
+        # Paths stay valid, because a node's children are reduced before their paths are queued.
         for path in waiting:
             if len(waiting) > MAX_NODES:
                 return
@@ -51,7 +51,7 @@ def shed(grammar: Grammar) -> Pass[Any]:
 
 
 def hoist(grammar: Grammar) -> Pass[Any]:
-    """A pass that puts something inside a node in its place: one part, or all in a row."""
+    """Return a pass that replaces a node with one descendant, or with all its children."""
 
     def ideas(root: Any, path: Path) -> Iterator[Any]:
         node = at(grammar, root, path)
@@ -64,7 +64,7 @@ def hoist(grammar: Grammar) -> Pass[Any]:
             outer = at(grammar, root, path[:-1])
             around = grammar.inside(outer)
             spliced = (*around[: path[-1]], *parts, *around[path[-1] + 1 :])
-            with contextlib.suppress(ValueError):  # a node for exactly one other
+            with contextlib.suppress(ValueError):  # the parent takes exactly one child
                 yield put(grammar, root, path[:-1], grammar.holding(outer, spliced))
 
     return everywhere(grammar, "hoist", ideas)
@@ -73,7 +73,10 @@ def hoist(grammar: Grammar) -> Pass[Any]:
 def everywhere(
     grammar: Grammar, name: str, ideas: Callable[[Any, Path], Iterator[Any]]
 ) -> Pass[Any]:
-    """A pass that tries, at every node from the root downwards, `ideas(root, path)`: new roots."""
+    """Return a pass that visits the nodes from the root downwards.
+
+    At each node, it tries the candidate trees that `ideas(root, path)` yields.
+    """
 
     def everywhere(problem: Problem[Any]) -> None:
         begin = 0
@@ -98,14 +101,14 @@ def everywhere(
 
 
 def at(grammar: Grammar, root: Any, path: Path) -> Any:
-    """The node at the end of the path."""
+    """Return the node at `path`."""
     for index in path:
         root = grammar.inside(root)[index]
     return root
 
 
 def put(grammar: Grammar, root: Any, path: Path, node: Any) -> Any:
-    """The root with `node` at the end of the path."""
+    """Return a copy of the tree with `node` at `path`."""
     if not path:
         return node
     parts = grammar.inside(root)
@@ -115,7 +118,7 @@ def put(grammar: Grammar, root: Any, path: Path, node: Any) -> Any:
 
 
 def paths(grammar: Grammar, root: Any) -> Iterator[Path]:
-    """All paths, level by level, at most `MAX_NODES`."""
+    """Yield the paths of at most `MAX_NODES` nodes, breadth first."""
     waiting: list[tuple[Path, Any]] = [((), root)]
     for number, (path, node) in enumerate(waiting):
         if number == MAX_NODES:
@@ -126,7 +129,7 @@ def paths(grammar: Grammar, root: Any) -> Iterator[Path]:
 
 
 class _Inside:
-    """A root seen as the sequence of what is inside one of its nodes."""
+    """A `Format` that exposes the children of one node of a tree as a sequence."""
 
     def __init__(self, grammar: Grammar, path: Path) -> None:
         self._grammar = grammar
@@ -135,15 +138,15 @@ class _Inside:
 
     @property
     def name(self) -> str:
-        """One word, for people."""
+        """A one-word name for display."""
         return "inside"
 
     def parse(self, case: Any) -> tuple[Any, ...]:
-        """What is inside the node; the rest of the root is remembered."""
+        """Return the node's children, and remember the tree for `dumps`."""
         self._root = case
         return self._grammar.inside(at(self._grammar, case, self._path))
 
     def dumps(self, shape: tuple[Any, ...]) -> Any:
-        """The root with this inside the node."""
+        """Return the tree with these children in the node."""
         node = self._grammar.holding(at(self._grammar, self._root, self._path), shape)
         return put(self._grammar, self._root, self._path, node)

@@ -1,1 +1,1 @@
-"""Passes over bytes, and over any sequence; see `fuzzfarm.triage.minimize.problem`."""
+"""Reduction passes for bytes and other sequences; see `fuzzfarm.triage.minimize.problem`."""

@@ -1,6 +1,6 @@
-"""Passes for numbers in bytes: lower them, alone or together with what they count.
+"""Passes that lower numbers in an input, alone or together with the bytes that they count.
 
-A length or a count binds other bytes: neither can change alone. These passes change both.
+A length or count field must match the data, so neither can change alone. These passes change both.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from fuzzfarm.triage.minimize.problem import Problem
 
 DIGITS = re.compile(rb"[0-9]+")
 MAX_DIGITS = 20
-"""Longer runs of digits are text."""
+"""The most digits of a number. Longer runs of digits are treated as text."""
 NEAR = 12
-"""Bytes after a number at which what it counts may begin."""
+"""The maximum distance, in bytes, between a length and the data that it counts."""
 MAX_LENGTHS = 64
-"""Numbers in a case of which any may be a length."""
+"""The most numbers in an input on which the `ascii_lengths` pass runs."""
 COUNTED_UP_TO = 256
-"""Bytes of a case in which anything may be what a number counts."""
+"""The largest input, in bytes, on which the `ascii_counts` pass runs."""
 MAX_ITEM = 16
-"""Bytes of one counted item, at most."""
+"""The most bytes that make up one counted item."""
 BINARY_UP_TO = 1024
-"""Bytes of a case in which any byte may begin a binary length."""
+"""The largest input, in bytes, on which the `binary_lengths` pass runs."""
 FIELDS: tuple[tuple[int, Literal["big", "little"]], ...] = (
     (1, "big"),
     (2, "big"),
@@ -33,11 +33,11 @@ FIELDS: tuple[tuple[int, Literal["big", "little"]], ...] = (
     (4, "big"),
     (4, "little"),
 )
-"""Width in bytes and byte order of a binary length."""
+"""The widths in bytes and the byte orders of the binary length fields that are tried."""
 
 
 def ascii_numbers(problem: Problem[bytes]) -> None:
-    """Lower every decimal number as far as it goes, from the last to the first."""
+    """Lower every decimal number as far as possible, from the last to the first."""
     for start, stop in reversed(_runs(problem.current)):
         case = problem.current
         high = int(case[start:stop])
@@ -45,17 +45,17 @@ def ascii_numbers(problem: Problem[bytes]) -> None:
 
 
 def ascii_lengths(problem: Problem[bytes]) -> None:
-    """Lower a decimal number by as much as bytes are left out soon after it."""
+    """Remove bytes shortly after a decimal number, and lower the number by the same amount."""
     _repeat(problem, _shorter_by_ascii)
 
 
 def ascii_counts(problem: Problem[bytes]) -> None:
-    """Lower a decimal number by one and leave out a few bytes anywhere after it."""
+    """Decrement a decimal number, and remove a few bytes anywhere after it."""
     _repeat(problem, _one_item_less)
 
 
 def binary_lengths(problem: Problem[bytes]) -> None:
-    """Lower a binary number by as much as bytes are left out right after it."""
+    """Remove bytes after a binary length field, and lower the field by the same amount."""
     _repeat(problem, _shorter_by_binary)
 
 
@@ -73,7 +73,7 @@ def _with(case: bytes, start: int, stop: int, number: int) -> bytes:
 
 
 def _halving(number: int) -> Iterator[int]:
-    """The number, and its half down to 1."""
+    """Yield the number, and then halve it repeatedly down to 1."""
     while number > 0:
         yield number
         number //= 2

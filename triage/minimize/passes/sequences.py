@@ -1,7 +1,7 @@
-"""Passes that leave parts of a sequence out: of bytes, or a list or tuple of anything.
+"""Passes that remove elements from a sequence: bytes, a list or a tuple.
 
-Sweeps go from the end to the beginning, so that what was left out does not move what is still to
-be looked at. Every size comes down to 1: afterwards no single part can be left out.
+Sweeps go from the end to the start, so that a removal does not shift the elements still to be
+tried. Block sizes go down to 1, so that afterwards no single element can be removed.
 """
 
 from __future__ import annotations
@@ -13,47 +13,49 @@ from fuzzfarm.triage.minimize.problem import Problem
 
 MAX_WINDOW = 8
 WINDOWS_UP_TO = 512
-"""Parts of a sequence in which every window is tried."""
+"""The longest sequence on which the `windows` pass runs."""
 PAIRS_UP_TO = 48
-"""Parts of a sequence in which every pair is tried."""
+"""The longest sequence on which the `pairs` pass runs."""
 
 Edit = Callable[[Any, int, int], Any]
-"""`edit(case, start, stop)`: the case with its parts from `start` to `stop` changed."""
+"""A function `edit(case, start, stop)` that returns the case with that slice changed."""
 
 
 def without(case: Any, start: int, stop: int) -> Any:
-    """The case without these parts."""
+    """Return the case without the slice from `start` to `stop`."""
     return case[:start] + case[stop:]
 
 
 def cut_tail(problem: Problem[Any]) -> None:
-    """Keep only a beginning, as short as can be."""
+    """Keep the shortest prefix that is still interesting."""
     case = problem.current
     lowest(problem, lambda size: case[:size], len(case))
 
 
 def cut_head(problem: Problem[Any]) -> None:
-    """Keep only an end, as short as can be."""
+    """Keep the shortest suffix that is still interesting."""
     case = problem.current
     lowest(problem, lambda size: case[len(case) - size :], len(case))
 
 
 def blocks(problem: Problem[Any]) -> None:
-    """Leave blocks out, from half of everything down to single parts; neighbours of one that could
-    be left out go 1, 2, 4, 8… at a time (ddmin that adapts)."""
+    """Remove blocks, from half of the sequence down to single elements (an adaptive ddmin).
+
+    After a successful removal, the adjacent blocks are removed in doubling numbers.
+    """
     for size in _halves(len(problem.current)):
         sweep(problem, size, without)
 
 
 def windows(problem: Problem[Any]) -> None:
-    """Leave out a few neighbours anywhere: parts that only go together."""
+    """Remove a few adjacent elements at any offset, for elements that only go together."""
     for size in range(MAX_WINDOW, 1, -1):
         if size < len(problem.current) <= WINDOWS_UP_TO:
             _slide(problem, size)
 
 
 def pairs(problem: Problem[Any]) -> None:
-    """Leave out two parts that are far from each other, as a pair of brackets."""
+    """Remove any two elements at once, such as a pair of brackets."""
     start = 0
     while len(problem.current) <= PAIRS_UP_TO:
         case = problem.current
@@ -71,7 +73,7 @@ def pairs(problem: Problem[Any]) -> None:
 
 
 def sweep(problem: Problem[Any], size: int, edit: Edit) -> None:
-    """Edit every block of `size`, from the end; runs of blocks that may be edited grow."""
+    """Edit every block of `size` elements, from the end, and extend each successful edit."""
     end = len(problem.current)
     while end > 0:
         case = problem.current
@@ -83,8 +85,10 @@ def sweep(problem: Problem[Any], size: int, edit: Edit) -> None:
 
 
 def lowest(problem: Problem[Any], make: Callable[[int], Any], high: int) -> int:
-    """The least number below `high` for which `make` gives an interesting case, if the numbers
-    from there on do too; `high` itself is known to. The case is adopted, the number returned."""
+    """Return the least number up to `high` whose case `make(number)` is interesting, and adopt it.
+
+    The search assumes that `high` is interesting, and so is every number above an interesting one.
+    """
     low = -1
     while high - low > 1:
         numbers = _between(low, high)
@@ -96,7 +100,7 @@ def lowest(problem: Problem[Any], make: Callable[[int], Any], high: int) -> int:
 
 
 def _between(low: int, high: int) -> list[int]:
-    """Numbers above `low` and below `high`: dense at both ends, ascending."""
+    """Return ascending numbers strictly between `low` and `high`, densest near both ends."""
     numbers, step = {low + 1, high - 1}, 1
     while 2 * step < high - low:
         numbers |= {low + 1 + step, high - 1 - step}
@@ -105,7 +109,7 @@ def _between(low: int, high: int) -> list[int]:
 
 
 def _grown(problem: Problem[Any], start: int, size: int, edit: Edit) -> int:
-    """Edit further blocks before `start`; where the last of them begins."""
+    """Extend a successful edit to the blocks before `start`, and return where it now begins."""
     case = problem.current
     starts = [max(start - blocks * size, 0) for blocks in _doubling(start // size + 1)]
     count = problem.every(edit(case, at, start) for at in starts if at < start)
@@ -113,7 +117,7 @@ def _grown(problem: Problem[Any], start: int, size: int, edit: Edit) -> int:
 
 
 def _doubling(last: int) -> Iterator[int]:
-    """1, 3, 7… and at the end `last`, once."""
+    """Yield 1, 3, 7 and so on while below `last`, and then `last`."""
     count = 1
     while count < last:
         yield count
@@ -122,7 +126,7 @@ def _doubling(last: int) -> Iterator[int]:
 
 
 def _halves(size: int) -> Iterator[int]:
-    """`size` halved until 1."""
+    """Yield half of `size`, a quarter and so on, rounded up, down to 1."""
     while size > 0:
         size = (size + 1) // 2
         yield size

@@ -1,4 +1,4 @@
-"""Passes that make bytes simpler without making them fewer: towards `0`, then what can be read."""
+"""Passes that simplify bytes without removing any: towards `0`, or else to printable characters."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from fuzzfarm.triage.minimize.problem import Problem
 from fuzzfarm.triage.minimize.search import RANKS
 
 SIMPLE = b"01aA \n\0"
-"""Tried for every byte, in this order."""
+"""The replacements that are tried for every byte, in this order."""
 ALL_UP_TO = 32
-"""Bytes of a case in which every simpler value of every byte is tried."""
+"""The largest input, in bytes, in which every simpler value is tried for every byte."""
 SOME_UP_TO = 256
-"""Bytes of a case in which single bytes are made simpler at all: it is for people to read."""
+"""The largest input, in bytes, whose single bytes are simplified. This only helps readability."""
 BLOCKS = 256
-"""Parts of a longer case that become zeros or stay as they are."""
+"""The number of blocks into which `zeros` divides a longer input at its finest."""
 
 
 def zeros(problem: Problem[bytes]) -> None:
-    """Put `0` in the place of blocks, from everything down to single bytes of a short case."""
+    """Overwrite blocks with `0`, from the whole input down to single bytes of a short input."""
     size = len(problem.current)
     least = 1 if size <= SOME_UP_TO else size // BLOCKS
     while size >= least and size > 0:
@@ -28,7 +28,7 @@ def zeros(problem: Problem[bytes]) -> None:
 
 
 def same_everywhere(problem: Problem[bytes]) -> None:
-    """Put a simpler value in the place of another one wherever it occurs."""
+    """Replace all occurrences of a byte value with a simpler value."""
     begin = 0
     while True:
         case = problem.current
@@ -45,7 +45,7 @@ def same_everywhere(problem: Problem[bytes]) -> None:
 
 
 def simpler(problem: Problem[bytes]) -> None:
-    """Put a simpler value in the place of each byte of a short case; of a very short one, every."""
+    """Replace each byte of a short input with a simpler value."""
     at = 0
     while at < len(problem.current) <= SOME_UP_TO:
         case = problem.current
@@ -63,7 +63,7 @@ def _zeroed(case: bytes, start: int, stop: int) -> bytes:
 
 
 def _values(case: bytes, place: int) -> Iterator[int]:
-    """Simpler values than the one that is there, simplest first."""
+    """Yield simpler values for the byte at this position, the simplest first."""
     rank = RANKS[case[place]]
     if len(case) <= ALL_UP_TO:
         yield from _BY_RANK[:rank]
