@@ -123,7 +123,7 @@ def lines(explanation: Explanation) -> Iterator[str]:
             yield f"  {safe(link.type)}: {why}"
         steps = _steps(side)
         if len(steps) > MAX_STEPS:
-            yield f"  … {len(steps) - MAX_STEPS} calls further out"
+            yield f"  … {len(steps) - MAX_STEPS} outer calls not shown"
         for step in steps[-MAX_STEPS:]:
             yield f"  {'-' if step.dropped else '+'} {_shown(step)}"
 
@@ -153,11 +153,11 @@ def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
     for link in links(failure):
         if link is chosen:
             passed = True
-            yield link, "names the crash"
+            yield link, "determines the fingerprint"
         elif not passed:
-            yield link, "tells of what is behind it"
+            yield link, "only wraps the error that caused it"
         else:
-            yield link, "was only being handled, or is another of a group"
+            yield link, "was only being handled, or is another member of a group"
 
 
 def _steps(side: Side) -> list[Step]:

@@ -13,8 +13,10 @@ from fuzzfarm.harness.failures.origin import origin, resolved
 NEAR: Final = 5
 """The maximum distance in lines between two statements that one missing check could explain."""
 _CAUSES: Final = {
-    **dict.fromkeys(("IndexError", "KeyError", "StopIteration", "struct.error"), "a missing part"),
-    **dict.fromkeys(("AttributeError", "TypeError"), "a value of another type"),
+    **dict.fromkeys(
+        ("IndexError", "KeyError", "StopIteration", "struct.error"), "a missing element"
+    ),
+    **dict.fromkeys(("AttributeError", "TypeError"), "a value of the wrong type"),
     **dict.fromkeys(("ValueError", "OverflowError", "ZeroDivisionError"), "a value out of range"),
 }
 """The usual cause of each exception type."""
@@ -46,7 +48,10 @@ def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
             keys = (own[0], *((*where, cause, line) for line in near))
             if key := next((key for key in keys if key in firsts), None):
                 into, other = firsts[key]
-                how = "one line" if key == own[0] else f"{cause}, within {NEAR} lines"
-                yield Likeness(crash.id, into, f"{other} and {link.type} come of {how} of {place}")
+                hint = "" if key == own[0] else f", and both suggest {cause}"
+                how = "the same line" if key == own[0] else f"within {NEAR} lines"
+                yield Likeness(
+                    crash.id, into, f"{other} and {link.type} come from {how} of {place}{hint}"
+                )
             else:
                 firsts |= dict.fromkeys(own, (crash.id, link.type))

@@ -71,14 +71,14 @@ def suspected(kind: str, by_process: Sequence[Sequence[bool]]) -> str:
     if all(flat):
         return ""
     if kind == "hang":
-        return "it is close to its time limit, and the machine is faster or slower at times"
+        return "the input runs close to the time limit, and the machine's speed varies"
     if kind == "memory":
-        return "it is close to its memory limit"
+        return "the input runs close to the memory limit"
     if not any(flat):
-        return "it needs what earlier inputs of the same process left behind"
+        return "the failure may need state left by earlier inputs in the same process"
     if all(len(set(process)) <= 1 for process in by_process):
-        return "it differs between processes: addresses, or what it finds when it starts"
-    return "it differs within one process: time, threads or random numbers"
+        return "the result differs between processes: it may depend on addresses or start-up state"
+    return "the result differs within one process: it may depend on time, threads or random numbers"
 
 
 def _shares(times: int) -> list[int]:

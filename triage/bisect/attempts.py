@@ -75,10 +75,12 @@ def _judged(crash: Crash, job: Job, replays: Replayer) -> Attempt:
     said = title(masked(other.failure, crash.scope), job.selected.subject.instrument)
     for seed in _seeds(job):
         if replays.run(seed).fingerprint == other.fingerprint:
-            return Attempt(Verdict.SKIP, f"the target does not fit it, seeds fail as well: {said}")
+            return Attempt(
+                Verdict.SKIP, f"incompatible with the target, because seeds fail too: {said}"
+            )
     if _is_alike(crash.example.failure, masked(other.failure, crash.scope)):
-        return Attempt(Verdict.BAD, f"fails at another place: {said}")
-    return Attempt(Verdict.GOOD, f"fails in another way: {said}")
+        return Attempt(Verdict.BAD, f"fails at another source location: {said}")
+    return Attempt(Verdict.GOOD, f"fails with a different crash: {said}")
 
 
 def _is_known(crash: Crash, outcome: Outcome) -> bool:

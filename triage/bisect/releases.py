@@ -46,7 +46,7 @@ def _listed(package: str) -> set[str]:
     addresses = [*addresses[1:], *addresses[:1]] if own is None else [own.url]  # uv's order
     if not addresses and not links:
         raise MissingError(
-            f"uv is set up without a package index, so that no versions of {package} are known: "
+            f"uv is configured without a package index, so no versions of {package} are known: "
             "unset UV_NO_INDEX, or search revisions of a checkout with --git PATH"
         )
     said = _Said()
@@ -58,7 +58,7 @@ def _listed(package: str) -> set[str]:
     except (httpx2.HTTPError, OSError, ValueError) as error:
         raise MissingError(
             f"the released versions of {package} cannot be listed: {_redacted(str(error))}: "
-            "try again, or look at uv's settings of package indexes"
+            "try again, or check uv's package index settings"
         ) from error
     finally:
         logger.removeHandler(said)
@@ -66,8 +66,8 @@ def _listed(package: str) -> set[str]:
     if not found:
         reason = f" ({_redacted(said.last)})" if said.last else ""
         raise MissingError(
-            f"no released versions of {package} are known{reason}: is it on the package index "
-            "that uv uses? --git PATH searches revisions of a checkout"
+            f"no released versions of {package} are known{reason}: check that it is on the "
+            "package index that uv uses, or search a checkout with --git PATH"
         )
     return found
 
@@ -109,8 +109,8 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
 def _closed(address: str, status: int) -> str:
     """Return the error message for an index that rejects the login or requires one."""
     return (
-        f"the package index {_redacted(address)} refuses the login of uv's settings, or has none "
-        f"there ({status}): set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD for the index "
+        f"the package index {_redacted(address)} requires a login, or rejects the configured one "
+        f"(HTTP {status}): set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD for the index "
         "called NAME, or add its host to ~/.netrc"
     )
 
@@ -140,7 +140,7 @@ def _configured(environ: dict[str, str]) -> str:
     )
     if done.returncode != 0:
         said = _redacted(done.stderr.strip().replace("\n", ": "))
-        raise MissingError(f"uv does not say where it finds packages: {said}: correct its settings")
+        raise MissingError(f"uv could not list its package indexes: {said}: correct its settings")
     return done.stdout
 
 

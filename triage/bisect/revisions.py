@@ -38,7 +38,7 @@ class Revisions:
 
     def __init__(self, path: pathlib.Path, last: str = "HEAD") -> None:
         if not path.is_dir():
-            raise FarmError(f"--git {path} is no folder: name a git checkout of the subject")
+            raise FarmError(f"--git {path} is not a folder: name a git checkout of the subject")
         top = _git(path, "rev-parse", "--show-toplevel", what=f"--git {path}")
         self._top = pathlib.Path(top)
         self._below = path.resolve().relative_to(self._top.resolve())
@@ -56,7 +56,7 @@ class Revisions:
         found = self.find(revision)
         if found is None:
             raise FarmError(
-                f"{revision!r} is no revision of {self._top}: name a commit, tag or branch"
+                f"{revision!r} is not a revision of {self._top}: name a commit, tag or branch"
             )
         return found
 
@@ -110,7 +110,7 @@ class Export:
             _git(self._clone, "worktree", "add", "--quiet", "--detach", str(place), commit)
             source = place / self._below
             if not source.is_dir():
-                raise MissingError(f"there is no folder {self._below} yet")
+                raise MissingError(f"the folder {self._below} does not exist in this revision")
             yield source
         finally:
             shutil.rmtree(place, ignore_errors=True)
@@ -137,7 +137,7 @@ def _git(folder: pathlib.Path, *arguments: str, fails: bool = False, what: str =
             check=False,
         )
     except FileNotFoundError:
-        raise MissingError("revisions need the program git: put it on PATH") from None
+        raise MissingError("--git needs the program git: put it on PATH") from None
     except subprocess.TimeoutExpired:
         raise FarmError(f"git {arguments[0]} took more than {GIT_TIMEOUT_S:.0f} s") from None
     if done.returncode != 0 and not fails:

@@ -94,7 +94,7 @@ class Answer:
         bad = self._name(edge.bad)
         if edge.good is None:
             if edge.bad == 0:
-                return f"bad since {bad}, the oldest"
+                return f"bad since {bad}, the oldest version"
             return f"bad at least since {bad}: {self._rest(edge, 'older')}"
         good = self._name(edge.good)
         if not edge.between:
@@ -108,7 +108,7 @@ class Answer:
         bad = self._name(edge.bad)
         if edge.good is None:
             if edge.bad == len(self.course.names) - 1:
-                return f"not fixed in {bad}, the newest"
+                return f"not fixed in {bad}, the newest version"
             return f"not fixed in {bad}: {self._rest(edge, 'newer')}"
         good = self._name(edge.good)
         if not edge.between:
@@ -123,7 +123,7 @@ class Answer:
 
     def _rest(self, edge: Edge, which: str) -> str:
         tried = any(at in self.course.seen for at in edge.between)
-        return f"{which} ones {'cannot be' if tried else 'were not'} tried"
+        return f"{which} versions {'cannot be' if tried else 'were not'} tested"
 
     def _range(self, places: list[int]) -> str:
         places = sorted(places)

@@ -89,7 +89,7 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
     package = selected.subject.package
     if package is None:
         raise FarmError(
-            f"{crash.id}: subject {selected.subject_name} comes from no package, so it has no "
+            f"{crash.id}: subject {selected.subject_name} is not from a package, so it has no "
             "released versions: name a checkout of it with --git PATH"
         )
     everything = released(package)
@@ -132,8 +132,8 @@ def _released(text: str | None, package: str, known: tuple[Version, ...]) -> Ver
     names = [str(version) for version in known]
     near = difflib.get_close_matches(text, names, n=3, cutoff=0.3) or names[-3:]
     raise FarmError(
-        f"{text!r} is no released version of {package} that this Python can run: "
-        f"nearest are {', '.join(near)}"
+        f"{text!r} is not a released version of {package} that this Python can run: the closest "
+        f"are {', '.join(near)}"
     )
 
 
@@ -148,7 +148,7 @@ def of_checkout(
     selected, found = _selected(crash, registry)
     good, bad, pre = given
     if pre:
-        raise FarmError("--pre is for released versions: leave it out with --git")
+        raise FarmError("--pre applies only to released versions: omit it with --git")
     checkout = Revisions(git)
     start = None if bad is None else checkout.commit(bad)
     if start is not None and start not in checkout.commits:
@@ -156,7 +156,7 @@ def of_checkout(
     before = None if good is None else checkout.commit(good)
     if before is not None and before not in checkout.commits:
         raise FarmError(
-            f"--good {good} is not on the line of first parents that leads to {bad or 'HEAD'}: "
+            f"--good {good} is not in the first-parent history of {bad or 'HEAD'}: "
             f"name an ancestor, e.g. {bad or 'HEAD'}~10"
         )
     if start is None and found and selected.subject.package:
@@ -201,12 +201,15 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
     text, _, version = crash.example.selection.partition("==")
     items = select([text], registry)
     if len(items) != 1:
-        raise FarmError(f"{text} means {', '.join(item.name for item in items)}: one is needed")
+        raise FarmError(
+            f"{text} selects {', '.join(item.name for item in items)}, but bisecting needs "
+            "exactly one check and subject"
+        )
     item = items[0]
     if item.subject.package is None and item.found.built_in:
         raise FarmError(
-            f"{crash.id}: subject {item.subject_name} is part of the farm itself, which has no "
-            "versions to search: only a subject of your own, or one from a package, has"
+            f"{crash.id}: subject {item.subject_name} is built into fuzzfarm and has no versions "
+            "to search: only your own subjects and those from packages can be bisected"
         )
     line = requirements.complaint(item, pinned=True)
     if line is not None:

@@ -22,10 +22,14 @@ from fuzzfarm.triage.text import safe
 
 @click.command("accept")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--reason", help="Why it is tolerated: for whoever reads it in a year.")
-@click.option("--upstream", default="", metavar="URL", help="Where it was reported.")
-@click.option("--undo", is_flag=True, help="Tolerate it no longer.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--reason", help="Record why the crash is tolerated. Required unless --undo is given."
+)
+@click.option(
+    "--upstream", default="", metavar="URL", help="Record the URL of the upstream bug report."
+)
+@click.option("--undo", is_flag=True, help="Withdraw the acceptance.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
 def command(
     crash_id: str, reason: str | None, upstream: str, undo: bool, home: pathlib.Path | None
 ) -> None:
@@ -39,10 +43,10 @@ def command(
     found = target_of(crash, discover())
     if undo:
         path, _ = decide(store, found, lambda decided: without(decided, crash, "accepted"))
-        click.echo(f"{crash.id}  no longer accepted: {safe(str(path))}")
+        click.echo(f"{crash.id}  no longer accepted; updated {safe(str(path))}")
         return
     if not (reason or "").strip():
-        raise FarmError(f"say why it is tolerated: triage accept {crash.id} --reason 'TEXT'")
+        raise FarmError(f"a reason is required: triage accept {crash.id} --reason 'TEXT'")
     accepted = Accepted(crash.id, crash.package, crash.title, str(reason).strip(), upstream)
 
     def accept(decided: Rulings) -> Rulings:
@@ -53,7 +57,10 @@ def command(
     path, _ = decide(store, found, accept)
     check = parse(crash.example.selection).check or crash.checks[0]
     if crash.example.has_secret:
-        click.echo(f"{crash.id}  its input contains a secret and is not kept", err=True)
+        click.echo(
+            f"{crash.id}  the input contains a secret, so it is not stored in the repository",
+            err=True,
+        )
     else:
         regressions.keep(found, check, crash.id, crash.data)
-    click.echo(f"{crash.id}  accepted: {safe(str(path))}")
+    click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")

@@ -40,13 +40,33 @@ class _Asked:
 
 @click.command("bisect")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--git", type=pathlib.Path, metavar="PATH", help="Search a checkout's revisions.")
-@click.option("--good", metavar="VERSION", help="A version (or revision) without the bug.")
-@click.option("--bad", metavar="VERSION", help="One with it (default: where it was found).")
+@click.option(
+    "--git",
+    type=pathlib.Path,
+    metavar="PATH",
+    help="Search the commits of the git checkout at PATH instead of releases.",
+)
+@click.option(
+    "--good",
+    metavar="VERSION",
+    help="Try this version or revision early, as one known not to have the bug.",
+)
+@click.option(
+    "--bad",
+    metavar="VERSION",
+    help="Start from this version or revision, which has the bug (default: the version in which "
+    "the crash was found).",
+)
 @click.option("--pre", is_flag=True, help="Also try pre-releases.")
-@click.option("--seconds", type=SECONDS, default=900.0, show_default=True, help="Time limit.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=900.0,
+    show_default=True,
+    help="Stop the search after this many seconds.",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
     """Find the versions of the subject's package that introduced and fixed a crash.
@@ -91,32 +111,33 @@ def _answer(crash: Crash, ground: Ground, course: Course, asked: _Asked) -> Answ
     good = ground.good
     if good is not None and good in course.named(Verdict.BAD):
         raise FarmError(
-            f"--good {asked.good}: {crash.id} fails there as well: name another, or leave it out"
+            f"--good {asked.good}: {crash.id} fails in that version too: name another version, or "
+            "omit --good"
         )
     return Answer(course, ground.noun, ground.written)
 
 
 def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
     if not course.seen:
-        return f"{ground.noun}: no time to try even one: give more with --seconds"
+        return f"the time ran out before any of the {ground.noun} was tried: raise --seconds"
     if not course.finished:
         return (
-            f"{crash.id} failed in none of {len(course.seen)} {ground.noun} that there was time to "
-            "try: run it again to go on, or give one where it fails with --bad"
+            f"{crash.id} failed in none of the {len(course.seen)} {ground.noun} tried before the "
+            "time limit: run the command again to continue, or name a failing version with --bad"
         )
     at, attempt = next(iter(course.seen.items()))
     name = ground.written(course.names[at])
     if ground.bad is None:
         return (
-            f"{crash.id} fails in none of {len(course.seen)} {ground.noun} that were tried back "
-            f"from {name}: give one where it does with --bad"
+            f"{crash.id} fails in none of the {len(course.seen)} {ground.noun} that were tried, "
+            f"going back from {name}: name a failing version with --bad"
         )
     if attempt.verdict is Verdict.SKIP:
-        return f"{name} cannot be tried: {attempt.note}; give another one that fails with --bad"
+        return f"{name} cannot be tested: {attempt.note}; name another failing version with --bad"
     again = f" ({attempt.note})" if attempt.note else ""
     return (
-        f"{crash.id} does not fail in {name} when tried again{again}: see `triage verify "
-        f"{crash.id}`, or give a version that fails with --bad"
+        f"{crash.id} does not fail in {name} when it is replayed{again}: see `triage verify "
+        f"{crash.id}`, or name a failing version with --bad"
     )
 
 
@@ -129,4 +150,6 @@ def _tell(crash: Crash, ground: Ground, answer: Answer, asked: _Asked, now_s: fl
     for line in answer.lines():
         click.echo(f"  {safe(line)}")
     if not answer.course.finished:
-        click.echo(f"  out of time after {asked.seconds:g} s: the same command goes on from here")
+        click.echo(
+            f"  out of time after {asked.seconds:g} s: run the same command again to continue"
+        )

@@ -20,8 +20,8 @@ from fuzzfarm.triage.tracebacks.files import failure_in
 @click.command("explain")
 @click.argument("a", metavar="A", shell_complete=completion.crashes)
 @click.argument("b", metavar="B", shell_complete=completion.crashes)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
     """Explain why A and B do or do not count as the same crash.
 
@@ -43,7 +43,7 @@ def _side(name: str, home: pathlib.Path | None) -> Side:
     file = pathlib.Path(name)
     if not file.is_file():
         if os.path.lexists(file):
-            raise FarmError(f"{name}: not a file that can be read; name a crash id or a file")
+            raise FarmError(f"{name}: not a readable file; give a crash ID or a file")
         crash = load(find_home(home or default_root()), name)
         example = crash.example
         return Side(name, example.failure, example.own, crash.target, crash.package, crash.id)
@@ -52,5 +52,5 @@ def _side(name: str, home: pathlib.Path | None) -> Side:
     except OSError as error:
         raise FarmError(f"{name}: {error.strerror or type(error).__name__}") from error
     if failure is None:
-        raise FarmError(f"{name}: no complete traceback or native stack in it")
+        raise FarmError(f"{name}: no complete traceback or native stack in this file")
     return Side(name, masked(failure, Scope()))

@@ -26,17 +26,25 @@ STDOUT = pathlib.Path("-")
 
 @click.command("export")
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
-@click.option("--format", "form", type=click.Choice(FORMATS), required=True, help="What to write.")
+@click.option(
+    "--format", "form", type=click.Choice(FORMATS), required=True, help="Write this format."
+)
 @click.option(
     "--output",
     "-o",
     type=pathlib.Path,
     default=STDOUT,
     metavar="FILE",
-    help="Where to write (default -, stdout); for several tests a folder.",
+    help="Write to FILE (default: -, which is stdout). For several pytest files, name a folder.",
 )
-@click.option("--state", "states", type=click.Choice(STATES), multiple=True, help="Only those.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--state",
+    "states",
+    type=click.Choice(STATES),
+    multiple=True,
+    help="Export only crashes in this state. May be repeated.",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
 def command(
     crash_ids: tuple[str, ...],
     form: str,
@@ -67,7 +75,9 @@ def command(
             text = sarif.document(shown, _repository(), home)
             if left:
                 said = ", ".join(f"{count} {why}" for why, count in sorted(left.items()))
-                click.echo(f"left out, as GitHub would show them as open alerts: {said}", err=True)
+                click.echo(
+                    f"omitted because GitHub would show them as open alerts: {said}", err=True
+                )
         case "junit":
             text = junit.document(entries(chosen, registry), home)
         case _:
@@ -88,8 +98,8 @@ def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> lis
         found = {crash.id: crash for crash in damaged_folders.readable(store)}
     chosen = [crash for _, crash in sorted(found.items()) if not states or crash.state in states]
     if not chosen:
-        others = f" ({len(found)} others)" if found else ""
-        click.echo(f"no such crashes in {store.root}{others}", err=True)
+        others = f" ({len(found)} did not match)" if found else ""
+        click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return chosen
 
 
@@ -97,7 +107,7 @@ def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
     """Return the crashes whose inputs may be exported, and name the others on stderr."""
     for crash in chosen:
         if crash.example.has_secret:
-            click.echo(f"left out, as its input contains a secret: {crash.id}", err=True)
+            click.echo(f"omitted because its input contains a secret: {crash.id}", err=True)
     return [crash for crash in chosen if not crash.example.has_secret]
 
 
@@ -107,13 +117,15 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
     A crash that cannot be exported makes the exit code 2, but does not stop the others.
     """
     if not chosen:
-        raise FarmError("there is no crash to make a test of: `triage list` shows what there is")
+        raise FarmError(
+            "there is no crash to export as a test: `triage list` shows the stored crashes"
+        )
     into_folder = output != STDOUT and (len(chosen) > 1 or output.is_dir())
     if not into_folder:
         if len(chosen) > 1:
             raise FarmError(
                 f"{len(chosen)} tests do not fit into one file: name a folder with --output, "
-                "or one crash id"
+                "or give one crash ID"
             )
         _write(output, pytest_file(chosen[0], registry))
         return 0
@@ -122,7 +134,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise FarmError(
-            f"--output {output} cannot be made: {error.strerror}: name a folder"
+            f"--output {output} cannot be created: {error.strerror}: name a folder"
         ) from error
     for crash in chosen:
         path = output / file_name(crash)

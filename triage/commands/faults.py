@@ -24,7 +24,7 @@ from fuzzfarm.triage.text import safe
 DEFAULT_S = 60.0
 LONGEST_S = 86400.0
 """The time limit for each injected bug, in seconds, if only `--executions` is given."""
-EXECUTIONS = "Each check ends after so many; without --seconds beside it, only then."
+EXECUTIONS = "Stop each check after N executions. The default time limit then does not apply."
 SHOWN_BYTES = 40
 """The number of input bytes that the table shows."""
 
@@ -33,13 +33,32 @@ SHOWN_BYTES = 40
 @click.argument(
     "targets", nargs=-1, required=True, metavar="TARGET...", shell_complete=completion.selections
 )
-@click.option("--seconds", type=SECONDS, help="For each fault (default 60).")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    help="Fuzz each injected bug for at most this many seconds (default: 60).",
+)
 @click.option("--executions", type=int, metavar="N", help=EXECUTIONS)
-@click.option("--jobs", "parallel", type=int, default=1, show_default=True, help="Workers.")
-@click.option("--only", default="*", metavar="GLOB", help="Only faults of these names.")
-@click.option("--seed", type=int, help="A whole number; else at random, and told.")
-@click.option("--minimize/--no-minimize", default=True, help="Make each input small (default).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object a line, for programs.")
+@click.option(
+    "--jobs",
+    "parallel",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Run this many worker processes.",
+)
+@click.option(
+    "--only", default="*", metavar="GLOB", help="Inject only the bugs whose names match GLOB."
+)
+@click.option(
+    "--seed", type=int, help="Use this random seed (default: a random one, which is printed)."
+)
+@click.option(
+    "--minimize/--no-minimize", default=True, help="Minimize each failing input (default: yes)."
+)
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print one JSON object for each injected bug."
+)
 @no_sandbox
 def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) -> int:
     """Test whether the checks of each TARGET find the bugs that can be injected into its reference.
@@ -54,8 +73,8 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
     chosen = list(_chosen(targets, only, registry))
     most = f"{terms.seconds:g} s"
     if terms.executions is not None:
-        most = f"{terms.executions:,} executions of a check"
-    click.echo(f"{len(chosen)} faults, {most} each at most, seed {terms.seed}", err=True)
+        most = f"{terms.executions:,} executions per check"
+    click.echo(f"{len(chosen)} injected bugs, at most {most} for each, seed {terms.seed}", err=True)
     hunts = []
     with temporary_folder("fuzzfarm-faults-") as folder:
         envs = folder / "envs"
@@ -68,7 +87,7 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
             shutil.rmtree(home)
             click.echo(_json(hunts[-1]) if as_json else _row(hunts[-1], chosen))
     missed = [item for item in hunts if not item.found]
-    click.echo(f"{len(hunts) - len(missed)} of {len(hunts)} faults found", err=as_json)
+    click.echo(f"{len(hunts) - len(missed)} of {len(hunts)} injected bugs found", err=as_json)
     return 1 if missed else 0
 
 
@@ -79,9 +98,9 @@ def _terms(
     if seconds is None:
         seconds = DEFAULT_S if executions is None else LONGEST_S
     if not 3 <= seconds < float("inf") or parallel < 1:
-        raise FarmError("give at least --seconds 3 and --jobs 1")
+        raise FarmError("--seconds must be a finite number of at least 3, and --jobs at least 1")
     if executions is not None and executions < 1:
-        raise FarmError(f"--executions {executions}: give a number from 1 up")
+        raise FarmError(f"--executions {executions}: give a number of at least 1")
     return Terms(
         seconds, parallel, secrets.randbits(31) if seed is None else seed, executions, minimize
     )
@@ -92,11 +111,14 @@ def _chosen(targets: Sequence[str], only: str, registry: Registry) -> Iterator[t
         found = registry.found.get(name)
         if found is None or not found.target.faults:
             having = [item.name for item in registry.found.values() if item.target.faults]
-            raise FarmError(f"{name!r} has no planted faults: targets that do: {', '.join(having)}")
+            raise FarmError(
+                f"{name!r} has no bugs to inject; these targets do: {', '.join(having)}"
+            )
         faults = fnmatch.filter(found.target.faults, only)
         if not faults:
             raise FarmError(
-                f"--only {only!r} names no fault of {name}: {', '.join(found.target.faults)}"
+                f"--only {only!r} matches no injected bug of {name}; choose from: "
+                f"{', '.join(found.target.faults)}"
             )
         yield from ((found, fault) for fault in faults)
 
@@ -107,7 +129,7 @@ def _row(item: Hunt, chosen: Sequence[tuple[Found, str]]) -> str:
     if not item.check:
         return f"{head:{width}}  NOT FOUND in {item.seconds:.1f} s, {item.executions:,} executions"
     data = repr(item.data[:SHOWN_BYTES])[1:] + ("…" if len(item.data) > SHOWN_BYTES else "")
-    also = "  FAILS WITHOUT THE FAULT, TOO" if item.without else ""
+    also = "  ALSO FAILS WITHOUT THE INJECTED BUG" if item.without else ""
     shown = "" if item.program else f"{len(item.data)} bytes {data}  "
     row = (
         f"{head:{width}}  {item.seconds:5.1f} s {item.executions:>9,} executions  :{item.check}  "

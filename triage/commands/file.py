@@ -63,22 +63,62 @@ class Request:
 
 @click.command("file")
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
-@click.option("--all-new", is_flag=True, help="All crashes that failed again when tried.")
-@click.option("--repo", required=True, metavar="OWNER/NAME", help="Where the issues are.")
-@click.option("--yes", is_flag=True, help="Do it; without this nothing is changed anywhere.")
-@click.option("--cap", type=click.IntRange(0), default=10, help="New issues in 24 hours (10).")
 @click.option(
-    "--close-after", type=click.IntRange(1), default=3, help="Clean replays before closing (3)."
+    "--all-new", is_flag=True, help="File all confirmed crashes, and update the existing issues."
 )
 @click.option(
-    "--private-ok", is_flag=True, help="File security bugs, too, if the repository is private."
+    "--repo", required=True, metavar="OWNER/NAME", help="File the issues in this GitHub repository."
 )
-@click.option("--api", envvar="GITHUB_API_URL", default=API, metavar="URL", help="REST address.")
-@click.option("--seconds", type=click.FloatRange(1), default=300.0, help="Time for all (300).")
-@click.option("--timeout", type=click.FloatRange(1), default=20.0, help="For one answer (20).")
-@click.option("--pace", type=click.FloatRange(0), default=1.0, help="Seconds between writes (1).")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Make the changes. Without this option, only print what would be done.",
+)
+@click.option(
+    "--cap",
+    type=click.IntRange(0),
+    default=10,
+    help="Create at most this many issues in 24 hours (default: 10).",
+)
+@click.option(
+    "--close-after",
+    type=click.IntRange(1),
+    default=3,
+    help="Close an issue after this many passing replays of a fixed version (default: 3).",
+)
+@click.option(
+    "--private-ok",
+    is_flag=True,
+    help="Also file possible security bugs, if the repository is private.",
+)
+@click.option(
+    "--api",
+    envvar="GITHUB_API_URL",
+    default=API,
+    metavar="URL",
+    help="Use the GitHub REST API at URL (default: $GITHUB_API_URL, or else "
+    "https://api.github.com).",
+)
+@click.option(
+    "--seconds",
+    type=click.FloatRange(1),
+    default=300.0,
+    help="Give up on retries and waiting after this many seconds in total (default: 300).",
+)
+@click.option(
+    "--timeout",
+    type=click.FloatRange(1),
+    default=20.0,
+    help="Wait this many seconds for each response (default: 20).",
+)
+@click.option(
+    "--pace",
+    type=click.FloatRange(0),
+    default=1.0,
+    help="Wait this many seconds between two writes (default: 1).",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(**given: Any) -> int:
     """File one GitHub issue for each crash, and update it when the crash occurs again.
 
@@ -95,9 +135,12 @@ def command(**given: Any) -> int:
     """
     request = Request(**given)
     if not REPOSITORY.fullmatch(request.repo):
-        raise FarmError(f"--repo {request.repo!r} is none: write OWNER/NAME, as in octocat/hello")
+        raise FarmError(
+            f"--repo {request.repo!r} is not a repository name: write OWNER/NAME, as in "
+            "octocat/hello"
+        )
     if bool(request.crash_ids) == request.all_new:
-        raise FarmError("name crashes (`triage list` shows them) or say --all-new, one of the two")
+        raise FarmError("give either crash IDs (see `triage list`) or --all-new, but not both")
     token = _token()
     hide = _hider(token)
     root = request.home or default_root()
@@ -106,8 +149,12 @@ def command(**given: Any) -> int:
     candidates = list(_candidates(request, home, registry))
     if not token:
         if request.yes:
-            raise MissingError("no token: set GITHUB_TOKEN (or GH_TOKEN) to one that may file")
-        click.echo("no token in GITHUB_TOKEN or GH_TOKEN: not compared with GitHub", err=True)
+            raise MissingError(
+                "no token: set GITHUB_TOKEN or GH_TOKEN to a token with write access to issues"
+            )
+        click.echo(
+            "no token in GITHUB_TOKEN or GH_TOKEN, so existing issues were not checked", err=True
+        )
     show, at_end = _Shown(request, hide), False
     try:
         for done in _results(request, (home, registry, candidates), token, hide):
@@ -181,11 +228,19 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
         elif request.crash_ids:
             yield Candidate(crash)
         elif found is not None and found.target.on_purpose:
-            yield Candidate(crash, leave=f"{crash.target} fails on purpose; name it to file it")
+            yield Candidate(
+                crash, leave=f"{crash.target} fails on purpose; give the crash ID to file it anyway"
+            )
         elif any(spelled(subject).fault for subject in crash.subjects):
-            yield Candidate(crash, leave="it is of a planted fault; name it to file it")
+            yield Candidate(
+                crash, leave="caused by an injected bug; give the crash ID to file it anyway"
+            )
         elif crash.state in ("new", "flaky"):
-            yield Candidate(crash, hold=f"{crash.state}: `triage verify {crash.id}`, or name it")
+            yield Candidate(
+                crash,
+                hold=f"{crash.state}: confirm it with `triage verify {crash.id}`, or give its ID "
+                "to file it anyway",
+            )
         else:
             yield Candidate(crash)
 
@@ -235,7 +290,10 @@ def _token() -> str:
         token = os.environ.get(name, "").strip()
         if token:
             if not (token.isascii() and token.isprintable()) or " " in token:
-                raise FarmError(f"{name} holds something that cannot be a token")
+                raise FarmError(
+                    f"{name} is not a valid token: remove spaces and characters other than "
+                    "printable ASCII"
+                )
             return token
     return ""
 
@@ -286,9 +344,9 @@ class _Shown:
         if not at_end and not counts:
             return
         said = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
-        dry = "" if self._request.yes else "dry run, nothing was changed (--yes does it): "
+        dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
         click.echo(f"{dry}{said}", err=True)
         later = [done.crash.id for done in self._done if done.what == "postpone"]
         if later:
             more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""
-            click.echo(f"left for another day: {', '.join(later[:8])}{more}", err=True)
+            click.echo(f"postponed because of --cap: {', '.join(later[:8])}{more}", err=True)

@@ -23,7 +23,12 @@ from fuzzfarm.triage.tracebacks.text import read
 
 @click.command("fingerprint")
 @click.argument("files", nargs=-1, required=True, metavar="FILE...", type=pathlib.Path)
-@click.option("--died", metavar="CAUSE", help="FILE is the log of a server that died of CAUSE.")
+@click.option(
+    "--died",
+    metavar="CAUSE",
+    help="Treat each FILE as the log of a server that ended with CAUSE, such as SIGSEGV or "
+    "'exit 3'.",
+)
 def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     """Print the fingerprint of the last failure in each FILE.
 
@@ -35,7 +40,9 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     text lacks something that the fingerprint depends on, stderr shows "not sure" and the reason.
     """
     if died is not None and not _is_cause(died):
-        raise FarmError(f"--died {died!r}: give a signal or an exit code: SIGSEGV, 'exit 3'")
+        raise FarmError(
+            f"--died {died!r}: give a signal or an exit code, such as SIGSEGV or 'exit 3'"
+        )
     code = 0
     for file in files:
         name, line = safe(os.fsencode(file).decode(errors="replace")), "none"

@@ -37,10 +37,20 @@ LEFT_BEHIND_S = 24 * 3600.0
 
 @click.command("import")
 @click.argument("paths", nargs=-1, required=True, metavar="PATH...", type=pathlib.Path)
-@click.option("--on", metavar="SELECTION", help="What raw crash files are to be run on.")
-@click.option("--max-mib", type=int, default=1024, show_default=True, help="Unpacked, in all.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--on",
+    metavar="SELECTION",
+    help="Replay raw crash files on this check and subject, such as resp:parse@redis-py.",
+)
+@click.option(
+    "--max-mib",
+    type=int,
+    default=1024,
+    show_default=True,
+    help="Extract at most this many MiB from all archives together.",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
     paths: tuple[pathlib.Path, ...],
@@ -62,7 +72,7 @@ def command(
     Exits with code 2 if something could not be read. It is reported, and the rest is imported.
     """
     if max_mib < 1:
-        raise FarmError(f"--max-mib {max_mib}: give a number from 1 up")
+        raise FarmError(f"--max-mib {max_mib}: give a number of at least 1")
     for path in paths:
         check(path)
     store, registry = open_home(home or default_root()), discover()
@@ -85,9 +95,9 @@ def command(
 def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
     count = len(intake.waiting)
     reason = (
-        f"say what to run {count} raw crash files on"
+        f"{count} raw crash files need --on to select a check"
         if count > 1
-        else "a raw crash file: say what to run it on"
+        else "this raw crash file needs --on to select a check"
     )
     example = f"triage import {shlex.quote(str(paths[0]))} --on resp:parse"
     return Refused(intake.waiting[0].label, f"{reason}, e.g. {example}")
@@ -113,7 +123,10 @@ def _tell(account: Account, store: Home, home: pathlib.Path | None) -> None:
     for refused in account.refused[:SHOWN]:
         click.echo(f"triage: {safe(str(refused))}", err=True)
     if len(account.refused) > SHOWN:
-        click.echo(f"triage: and {len(account.refused) - SHOWN} more like these", err=True)
+        click.echo(
+            f"triage: and {len(account.refused) - SHOWN} more items that could not be imported",
+            err=True,
+        )
 
 
 def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
@@ -126,11 +139,9 @@ def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
 
 def _summary(account: Account) -> str:
     counts = f"{len(account.new)} new, {len(account.updated)} changed"
-    facts = [f"crashes: {counts}, {len(account.unchanged)} known already"]
+    facts = [f"crashes: {counts}, {len(account.unchanged)} already known"]
     if account.journals or account.corpus:
-        facts.append(
-            f"{account.journals} runs and {account.corpus} inputs of the corpus came along"
-        )
+        facts.append(f"also imported {account.journals} runs and {account.corpus} corpus inputs")
     if account.passed:
         count, names = len(account.passed), ", ".join(account.passed[:NAMED])
         more = f" and {count - NAMED} more" if count > NAMED else ""

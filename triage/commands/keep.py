@@ -21,7 +21,7 @@ from fuzzfarm.triage.text import safe
 @click.argument(
     "crash_ids", nargs=-1, required=True, metavar="CRASH-ID...", shell_complete=completion.crashes
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
 def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     """Store the smallest input of each crash in the repository, as a regression test.
 
@@ -34,9 +34,9 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
         if crash.example.has_secret:
             raise FarmError(
                 f"the input of {crash.id} contains a secret and must not go into the repository: "
-                "find the crash again with a dummy value in the variable, in a new --home"
+                "set the variable to a dummy value and find the crash again with a new --home"
             )
     for crash in chosen:
         check = parse(crash.example.selection).check or crash.checks[0]
         path = regressions.keep(target_of(crash, discover()), check, crash.id, crash.data)
-        click.echo(f"{crash.id}  {len(crash.data)} bytes in {safe(str(path))}")
+        click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")

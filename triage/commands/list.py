@@ -18,10 +18,15 @@ from fuzzfarm.triage.text import line, safe
 
 
 @click.command("list")
-@click.option("--target", default="*", metavar="GLOB", help="Only crashes of these targets.")
-@click.option("--state", type=click.Choice(STATES), help="Only crashes in this state.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--target",
+    default="*",
+    metavar="GLOB",
+    help="List only crashes of the targets that match GLOB.",
+)
+@click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
     """List the stored crashes, each with the command that replays it.
 
@@ -59,6 +64,6 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
     damaged_folders.tell(problems)
     if not chosen and not as_json:
-        others = f" ({len(known)} others)" if known else ""
-        click.echo(f"no such crashes in {store.root}{others}", err=True)
+        others = f" ({len(known)} did not match)" if known else ""
+        click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()

@@ -22,9 +22,9 @@ from fuzzfarm.triage.text import safe
 @click.command("merge")
 @click.argument("into", metavar="CRASH-ID", shell_complete=completion.crashes)
 @click.argument("others", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
-@click.option("--reason", default="", help="For whoever reads it in a year.")
-@click.option("--undo", is_flag=True, help="Tell what was merged apart again.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--reason", default="", help="Record this reason with the decision.")
+@click.option("--undo", is_flag=True, help="Undo the merges of the given crash.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
 def command(
     into: str, others: tuple[str, ...], reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
@@ -39,15 +39,16 @@ def command(
     if undo:
         path, _ = decide(store, found, lambda decided: _apart(decided, first))
         back = part(store, first)
-        told = f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} back" if back else ""
-        click.echo(f"{first.id}  counted by itself from now on{told}: {safe(str(path))}")
+        told = f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} restored" if back else ""
+        click.echo(f"{first.id}  no longer merged{told}; updated {safe(str(path))}")
         return
     several = [crashes.load(store, item) for item in others]
     for crash in several:
         if (crash.target, crash.package) != (first.target, first.package):
             raise FarmError(
-                f"{crash.id} is of {crash.package} in {crash.target}, {first.id} of "
-                f"{first.package} in {first.target}: only crashes of one package can be one bug"
+                f"{crash.id} belongs to {crash.package} in target {crash.target}, but {first.id} "
+                f"to {first.package} in {first.target}: only crashes of the same target and "
+                "package can be merged"
             )
     added = [crash for crash in several if crash.id != first.id]
     if not added:
@@ -61,7 +62,7 @@ def command(
         return dataclasses.replace(decided, merged=tuple(dict.fromkeys((*kept, *more))))
 
     path, moved = decide(store, found, join)
-    click.echo(f"{first.id}  now also {', '.join(moved)}: {safe(str(path))}")
+    click.echo(f"{first.id}  now includes {', '.join(moved)}; updated {safe(str(path))}")
 
 
 def _apart(decided: Rulings, crash: Crash) -> Rulings:

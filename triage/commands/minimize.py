@@ -27,12 +27,22 @@ SAY_EVERY_S = 1.0
 
 @click.command("minimize")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="Time limit.")
 @click.option(
-    "--jobs", "--parallel", "parallel", type=int, help="Processes at once (default: the cores)."
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Stop minimizing after this many seconds.",
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--jobs",
+    "--parallel",
+    "parallel",
+    type=int,
+    help="Run this many processes in parallel (default: the number of cores).",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
     crash_id: str,
@@ -51,7 +61,7 @@ def command(
     if not 0 < seconds < float("inf"):
         raise FarmError(f"--seconds {seconds:g}: give a number above 0")
     if parallel is not None and parallel < 1:
-        raise FarmError(f"--jobs {parallel}: give a number from 1 up")
+        raise FarmError(f"--jobs {parallel}: give a number of at least 1")
     store = open_home(home or default_root())
     crash = load(store, crash_id)
     options = Options(seconds=seconds)
@@ -60,7 +70,7 @@ def command(
     done = minimize_crash(store, discover(), crash, options, _Say(len(crash.data)).progress)
     click.echo(json.dumps(_record(done)) if as_json else _line(done, home))
     for other in done.others:
-        click.echo(f"on the way: {other}", err=True)
+        click.echo(f"also found while minimizing: {other}", err=True)
     if done.result.interrupted:
         return INTERRUPTED
     return 0 if done.result.reproducible else 1
@@ -89,16 +99,16 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
     crash, result = done.crash, done.result
     how = f"{result.executions:,} executions in {result.seconds:.1f} s"
     if not result.reproducible:
-        other = f" as before, but as {', '.join(done.others)}" if done.others else ""
+        other = f" in the same way, but as {', '.join(done.others)}" if done.others else ""
         return (
             f"{crash.id}  {crash.state}: does not fail{other}: 0 of {result.tries} replays in "
-            f"clean processes; its input stays as it is, {len(crash.data)} bytes; "
-            f"`triage verify {crash.id}` tries again"
+            f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; run "
+            f"`triage verify {crash.id}` to try again"
         )
     if result.interrupted:
-        end = "; interrupted: run it again to go on"
+        end = "; interrupted: run the command again to continue"
     elif not result.complete:
-        end = "; stopped by its time limit: run it again to go on"
+        end = "; stopped at the time limit: run the command again to continue"
     else:
         end = ""
     return (

@@ -12,14 +12,16 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
-from fuzzfarm.triage.decisions import accepted_of
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.triage import finding
+from fuzzfarm.triage.export.entry import entries
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
 
 @click.command("show")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(crash_id: str, home: pathlib.Path | None, as_json: bool) -> None:
     """Show the details of a crash: what failed and where, its history, stack and input.
 
@@ -42,16 +44,19 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
     example = crash.example
     original = example.original_bytes
     before = "" if original is None else f" (minimized from {original})"
-    tried = f", failed {crash.reproduced} times when tried again" if crash.reproduced else ""
-    accepted = accepted_of([crash]).get(crash.id)
+    tried = f", failed in {crash.reproduced} replays" if crash.reproduced else ""
+    (entry,) = entries([crash], discover())
+    accepted = entry.accepted
     runs = {run.partition(AS)[0] for run in crash.runs}
     yield f"{crash.id}  {safe(crash.title)}"
+    yield ""
+    yield from finding.explanation(entry, pathlib.Path.cwd())
     yield ""
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
-        "also called": ", ".join(crash.aliases),
+        "aliases": ", ".join(crash.aliases),
         "target": crash.target,
         "checks": ", ".join(crash.checks),
         "subjects": ", ".join(crash.subjects),
@@ -72,17 +77,10 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
             yield f"{name:<12} {safe(value)}"
     yield ""
     yield "stack"
-    yield from (f"  {safe(text, keep=chr(9))}" for text in _stack(crash))
+    yield from (
+        f"  {safe(text, keep=chr(9))}" for text in finding.stack(example.failure).splitlines()
+    )
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
     yield from (f"  {text}" for text in hex_dump(example.shown))
     yield f"  {literal(example.shown)}"
-
-
-def _stack(crash: Crash) -> list[str]:
-    """Return the lines of the stored trace, or of the frames if the process printed none."""
-    failure = crash.example.failure
-    if failure.text.strip():
-        return failure.text.rstrip().splitlines()
-    frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
-    return frames or ["(none: the process ended without a word)"]

@@ -20,10 +20,15 @@ from fuzzfarm.triage.text import safe
 
 @click.command("split")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--where", metavar="TEXT", help="In the message, or in a function of the stack.")
-@click.option("--reason", default="", help="For whoever reads it in a year.")
-@click.option("--undo", is_flag=True, help="Take all splits of this crash back.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--where",
+    metavar="TEXT",
+    help="Split off the occurrences with TEXT in their message or in a function name of "
+    "their stack.",
+)
+@click.option("--reason", default="", help="Record this reason with the decision.")
+@click.option("--undo", is_flag=True, help="Undo all splits of this crash.")
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
 def command(
     crash_id: str, where: str | None, reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
@@ -37,11 +42,11 @@ def command(
     found = target_of(crash, discover())
     if undo:
         path, _ = decide(store, found, lambda decided: without(decided, crash, "split"))
-        click.echo(f"{crash.id}  no longer split: {safe(str(path))}")
+        click.echo(f"{crash.id}  no longer split; updated {safe(str(path))}")
         return
     if not where or not where.isprintable() or "|" in where:
         raise FarmError(
-            f"--where {where!r}: give a text of the message or a function's name, on one line and "
+            f"--where {where!r}: give part of the message or a function name, on one line and "
             f"without '|': triage split {crash.id} --where 'TEXT'"
         )
     ruling = Split(crash.id, where, reason)
@@ -50,5 +55,5 @@ def command(
         return dataclasses.replace(decided, split=tuple(dict.fromkeys((*decided.split, ruling))))
 
     path, moved = decide(store, found, part)
-    told = f"its example is one of them, so it is {moved[crash.id]} now; " if moved else ""
-    click.echo(f"{crash.id}  split where {where!r}; {told}{safe(str(path))}")
+    told = f"the stored example matches, so its ID is now {moved[crash.id]}; " if moved else ""
+    click.echo(f"{crash.id}  split where {where!r}; {told}updated {safe(str(path))}")

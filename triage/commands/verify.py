@@ -23,11 +23,19 @@ from fuzzfarm.triage.verification import Verified, verify
 
 @click.command("verify")
 @click.argument("crash_ids", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
-@click.option("--all", "everything", is_flag=True, help="All crashes of the home.")
-@click.option("--times", type=int, default=10, show_default=True, help="Replays of each.")
-@click.option("--on", metavar="SELECTION", help="On this instead: resp:parse@redis-py==8.1.0.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object per trial, for programs.")
+@click.option("--all", "everything", is_flag=True, help="Verify all stored crashes.")
+@click.option(
+    "--times", type=int, default=10, show_default=True, help="Replay each crash this many times."
+)
+@click.option(
+    "--on",
+    metavar="SELECTION",
+    help="Replay on this selection instead, such as resp:parse@redis-py==8.1.0.",
+)
+@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print one JSON object for each crash and version."
+)
 @no_sandbox
 def command(
     crash_ids: tuple[str, ...],
@@ -45,9 +53,9 @@ def command(
     Exits with code 1 if a crash regressed, and with code 3 if a crash could not be replayed.
     """
     if times < 1:
-        raise FarmError(f"--times {times}: give a number from 1 up")
+        raise FarmError(f"--times {times}: give a number of at least 1")
     if bool(crash_ids) == everything:
-        raise FarmError("name crashes, or say --all: triage verify crash-123; `triage list` shows")
+        raise FarmError("give either crash IDs (see `triage list`) or --all, but not both")
     store = open_home(home or default_root())
     registry = discover()
     chosen = (
@@ -88,7 +96,7 @@ def _line(done: Verified) -> str:
     trial, crash = done.trial, done.crash
     version = f" on {trial.version}" if trial.version else ""
     why = f" ({trial.reason})" if trial.reason and crash.state == "flaky" else ""
-    others = f"; the same input shows {', '.join(done.others)}" if done.others else ""
+    others = f"; the same input also triggers {', '.join(done.others)}" if done.others else ""
     return (
         f"{crash.id}  {crash.state}{why}: {trial.failed} of {trial.tries} replays failed{version}"
         f"{others}  {safe(crash.title)}"

@@ -184,6 +184,6 @@ def _require_alone(module: str, piece: Piece) -> None:
     reads += [name for name in mentioned(piece) if name.startswith(_FILES)]
     if reads:
         raise FarmError(
-            f"{module} reads files that lie beside it ({reads[0]}), which one test file cannot "
-            "hold: let the check or the adapter carry that data in its code"
+            f"{module} reads files from its own folder ({reads[0]}), which a single test file "
+            "cannot include: put that data into the code of the check or the adapter"
         )

@@ -42,13 +42,6 @@ class Entry:
         foreign = [frame for frame in frames if not _is_below(frame.module, ("fuzzfarm.harness",))]
         return next(iter([*inside, *foreign, *frames]), None)
 
-    @property
-    def trace(self) -> str:
-        """The printed traceback, or else a list of the known frames. It is never empty."""
-        failure = self.crash.example.failure
-        frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
-        return failure.text.strip() or "\n".join(frames) or "The process ended without a word."
-
 
 def entries(crashes: Iterable[Crash], registry: Registry) -> list[Entry]:
     """Return an entry for each crash; raise FarmError if a decisions file is invalid."""

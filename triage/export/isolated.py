@@ -13,9 +13,10 @@ from fuzzfarm.targets.toolkit.kinds import Check
 _ENDING: Final = frozenset({"SystemExit", "KeyboardInterrupt", "GeneratorExit"})
 """Exceptions that would end pytest."""
 _PROMISE: Final = {
-    "death": "The test fails as long as the process dies; an exception is another bug.",
-    "hang": "The test fails as long as there is no end; an exception is another bug.",
-    "memory": "The test fails as long as memory runs out; an exception is another bug.",
+    "death": "The test fails as long as the process crashes; an exception counts as a "
+    "different bug.",
+    "hang": "The test fails as long as the input hangs; an exception counts as a different bug.",
+    "memory": "The test fails as long as memory runs out; an exception counts as a different bug.",
 }
 MODULES: Final = ["faulthandler", "os", "resource", "subprocess", "sys"]
 NAMES: Final = frozenset(
@@ -57,7 +58,7 @@ def is_wanted(crash: Crash) -> bool:
 
 def promise(crash: Crash) -> str:
     """Return the sentence for the test's docstring that states when the test fails."""
-    return _PROMISE.get(crash.kind, "The test fails as long as the bug is there.")
+    return _PROMISE.get(crash.kind, "The test fails as long as the check fails on this input.")
 
 
 def modules(kind: str) -> list[str]:
@@ -75,7 +76,7 @@ def source(kind: str, check: Check, calls: Calls) -> list[str]:
     hang = [_HANG.format(timeout_s=check.timeout_s)] if kind == "hang" else []
     return [
         _BODY.format(limit_s=limit_s, expected=expected),
-        f"{codes}  # exit codes; 0 may be the subject's own",
+        f"{codes}  # exit codes; the subject itself may exit with 0",
         *hang,
         _main(kind, check, calls),
     ]
@@ -127,8 +128,8 @@ done = subprocess.run(
     env={{**os.environ, "PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}},
     check=False,
 )
-said = f"ended with {{done.returncode}}\\n{{done.stdout}}\\n{{done.stderr}}"
-assert done.returncode {expected}, said"""
+output = f"exited with code {{done.returncode}}\\n{{done.stdout}}\\n{{done.stderr}}"
+assert done.returncode {expected}, output"""
 _OTHER: Final = """\
 except {caught}:
     traceback.print_exc()
@@ -143,7 +144,7 @@ _LIMIT: Final = {
     "hang": """\
 signal.signal(signal.SIGVTALRM, stop)
 signal.setitimer(signal.ITIMER_VIRTUAL, {timeout_s}, 1.0)
-# Code written in C may never look at a signal, but it cannot outlive this.
+# Native code may never handle the signal, so the kernel enforces a CPU limit too.
 cpu_s = int(time.process_time() + {timeout_s}) + 3
 resource.setrlimit(resource.RLIMIT_CPU, (cpu_s, cpu_s))""",
     "memory": """\
@@ -153,9 +154,9 @@ resource.setrlimit(resource.RLIMIT_AS, (limit, limit))""",
 }
 _HANG: Final = '''\
 class Hang(BaseException):
-    """The check used more CPU time than it may."""
+    """The check exceeded its CPU time limit."""
 
 
 def stop(*_: object) -> None:
-    """Raise where the code hangs."""
-    raise Hang("no end after {timeout_s} s of CPU time")'''
+    """Raise Hang in the code that is running."""
+    raise Hang("still running after {timeout_s} s of CPU time")'''

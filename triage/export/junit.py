@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.text import literal, replay_command, safe
 
@@ -73,8 +74,9 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
         )
     elif outcome != "passed":
         kind = _safe(crash.example.failure.type or crash.kind)
-        told = ET.SubElement(case, outcome, type=kind, message=_safe(crash.title))
-        told.text = _safe(entry.trace)
+        element = ET.SubElement(case, outcome, type=kind, message=_safe(crash.title))
+        lines = finding.explanation(entry, pathlib.Path.cwd())
+        element.text = _safe("\n".join([*lines, "", finding.stack(crash.example.failure)]))
     facts = [
         f"state: {crash.state}" + (f", failed {crash.reproduced}" if crash.reproduced else ""),
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),

@@ -6,6 +6,7 @@ import pathlib
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.markup import code, fence, inline
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
@@ -24,12 +25,12 @@ def _lines(entries: Sequence[Entry], home: pathlib.Path | None) -> Iterator[str]
     yield "# Crashes"
     yield ""
     if not entries:
-        yield "None."
+        yield "No crashes."
         return
     counts = ", ".join(f"{count} {name}" for name, count in sorted(states.items()))
-    yield f"{len(entries)}: {counts}."
+    yield f"{len(entries)} in total: {counts}."
     yield ""
-    yield "| crash | what | check | package | kind | state | seen | bytes |"
+    yield "| crash | title | check | package | kind | state | seen | bytes |"
     yield "|---|---|---|---|---|---|--:|--:|"
     for entry in entries:
         yield "| " + " | ".join(_cells(entry)) + " |"
@@ -59,12 +60,14 @@ def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
     yield ""
     yield f"**{inline(crash.title)}**"
     yield ""
+    yield fence("\n".join(finding.explanation(entry, pathlib.Path.cwd())))
+    yield ""
     yield from (f"- {name}: {value}" for name, value in _facts(entry) if value)
     yield f"- Replay: {code(replay_command(crash, home))}"
     yield ""
-    lines = [safe(line, keep="\t") for line in entry.trace.splitlines()]
+    lines = [safe(line, keep="\t") for line in finding.stack(example.failure).splitlines()]
     if len(lines) > MAX_TRACE_LINES:
-        lines = [f"… {len(lines) - MAX_TRACE_LINES} lines before", *lines[-MAX_TRACE_LINES:]]
+        lines = [f"… {len(lines) - MAX_TRACE_LINES} earlier lines", *lines[-MAX_TRACE_LINES:]]
     yield fence("\n".join(lines))
     yield ""
     yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"
@@ -74,13 +77,12 @@ def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
 
 def _facts(entry: Entry) -> Iterator[tuple[str, str]]:
     crash = entry.crash
-    tried = f", failed {crash.reproduced} times when tried again" if crash.reproduced else ""
-    yield "Broken", inline(entry.promise)
+    tried = f", failed in {crash.reproduced} replays" if crash.reproduced else ""
     yield "State", f"{crash.state}{inline(tried)}"
     if entry.accepted is not None:
         yield "Accepted", inline(f"{entry.accepted.reason} {entry.accepted.upstream}".strip())
     yield "Failed on", code(crash.example.selection)
-    yield "With", ", ".join(map(code, crash.example.requirements))
+    yield "Also installed", ", ".join(map(code, crash.example.requirements))
     yield "Seen", f"{crash.count} times, {moment(crash.first_s)} to {moment(crash.last_s)}"
     for searched, found in crash.bisections.items():
         turns = {"last good": found.last_good, "first bad": found.first_bad}

@@ -103,12 +103,14 @@ def _read(name: str) -> Module:
     except (ImportError, ValueError):
         spec = None
     if spec is None:
-        raise FarmError(f"there is no module {name!r} here: install what the target needs")
+        raise FarmError(f"module {name!r} is not installed: install the target's requirements")
     package = spec.submodule_search_locations is not None
     try:
         source = _source_of(name, spec)
         if source is None and not (package and spec.origin is None):
-            raise FarmError(f"module {name!r} ({spec.origin}) has no Python source to be copied")
+            raise FarmError(
+                f"module {name!r} ({spec.origin}) has no Python source to copy into a test"
+            )
         return parse(name, source or "", package)
     except (ImportError, SyntaxError, UnicodeDecodeError, OSError) as error:
         raise FarmError(f"the source of {name!r} cannot be read: {error}") from error

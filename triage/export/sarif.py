@@ -17,6 +17,7 @@ from typing import Any, Final
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export.entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
 
@@ -36,11 +37,12 @@ MAX_INPUT: Final = 16 * 1024
 """The size in bytes up to which an input is embedded in the file."""
 _LEVEL: Final = {"fixed": "none", "flaky": "warning"}
 _HELP: Final = {
-    "exception": "An exception that the subject does not document came out of it.",
-    "oracle": "The subject answered, but not as the check demands.",
-    "hang": "The subject used all the CPU time that one input may take.",
-    "memory": "The subject used all the memory that one input may take.",
-    "death": "The process ended natively, which is often a fault in memory safety.",
+    "exception": "The subject (the code under test) raised an exception that the check does "
+    "not allow.",
+    "oracle": "The subject and the check's oracle disagree about a result; either may be wrong.",
+    "hang": "The subject exceeded the CPU time limit for one input.",
+    "memory": "The subject exceeded the memory limit for one input.",
+    "death": "The process crashed or exited, which often indicates a memory-safety bug.",
     "leak": "Memory, file descriptors or threads grow with the number of executions.",
 }
 
@@ -98,8 +100,8 @@ def _run(
         "tool": {"driver": driver},
         "columnKind": "unicodeCodePoints",
         "originalUriBaseIds": {
-            "SRCROOT": {"description": {"text": "The repository, or where a package lies."}},
-            "HOME": {"description": {"text": "The home of the farm."}},
+            "SRCROOT": {"description": {"text": "The repository, or a package's install folder."}},
+            "HOME": {"description": {"text": "The state directory of fuzzfarm."}},
         },
         "artifacts": [_artifact(entry) for entry in entries],
         "results": [
@@ -112,14 +114,14 @@ def _run(
 
 
 def _rule(entry: Entry) -> dict[str, Any]:
-    promise = _text(entry.promise) or f"What check {entry.rule} demands."
+    promise = _text(entry.promise) or f"The property that check {entry.rule} tests."
     kinds = "\n".join(f"{kind}: {text}" for kind, text in _HELP.items())
-    again = "Each result names the command that shows it again: fuzz replay CRASH-ID"
+    again = "Each result includes the command that replays it: fuzz replay CRASH-ID"
     return {
         "id": entry.rule,
         "name": "".join(part.capitalize() for part in entry.rule.replace("-", ":").split(":")),
         "shortDescription": {"text": promise},
-        "fullDescription": {"text": f"Check {entry.rule}, by fuzzing: {promise}"},
+        "fullDescription": {"text": f"The fuzzing check {entry.rule} requires: {promise}"},
         "help": {"text": f"{promise}\n\n{kinds}\n\n{again}"},
         "defaultConfiguration": {"level": "error"},
         "properties": {
@@ -141,7 +143,7 @@ def _result(
         "ruleIndex": rule,
         "kind": "pass" if fixed else "fail",
         "level": _LEVEL.get(crash.state, "error"),
-        "message": {"text": _message(entry, home)},
+        "message": {"text": _message(entry, root, home)},
         "locations": [_at(where, root) if where else _at_input(entry, at)],
         "partialFingerprints": {
             f"fuzzfarm/v{crash.fingerprint_version}": _text(crash.fingerprint),
@@ -175,14 +177,15 @@ def _result(
     return result
 
 
-def _message(entry: Entry, home: pathlib.Path | None) -> str:
+def _message(entry: Entry, root: pathlib.Path, home: pathlib.Path | None) -> str:
     crash = entry.crash
     versions = f" {', '.join(crash.versions)}" if crash.versions else ""
     lines = [
         f"{crash.title}.",
-        f"{crash.kind} in {crash.package}{versions}, state {crash.state}, {crash.id}, "
-        f"{crash.example.size_bytes} bytes of input.",
-        f"See it again with: {replay_command(crash, home)}",
+        *finding.explanation(entry, root, with_input=not crash.example.has_secret),
+        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {crash.package}{versions}, "
+        f"with {crash.example.size_bytes} bytes of input.",
+        f"Replay it with: {replay_command(crash, home)}",
     ]
     return "\n".join(map(_text, lines))
 

@@ -70,7 +70,8 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     """
     if crash.kind == "leak":
         raise FarmError(
-            f"{crash.id} is a leak, which no single execution shows: use `triage keep {crash.id}`, "
+            f"{crash.id} is a leak, which a single execution cannot show: use `triage keep "
+            f"{crash.id}`, "
             "so that every run checks it"
         )
     case = _case(crash, registry)
@@ -123,7 +124,8 @@ def file_name(crash: Crash) -> str:
 def _case(crash: Crash, registry: Registry) -> _Case:
     if crash.example.has_secret:
         raise FarmError(
-            f"{crash.id} cannot become a test, because its input contains a secret: show it with "
+            f"{crash.id} cannot be exported as a test, because its input contains a secret: "
+            "replay it with "
             f"'fuzz replay {crash.id}'"
         )
     pattern = parse(crash.example.selection)
@@ -131,25 +133,25 @@ def _case(crash: Crash, registry: Registry) -> _Case:
     if found is None:
         broken = [item.error for item in registry.broken if item.name == pattern.target]
         raise FarmError(
-            f"{crash.id} cannot become a test: "
-            + (str(broken[0]) if broken else f"there is no target {pattern.target!r} here")
+            f"{crash.id} cannot be exported as a test: "
+            + (str(broken[0]) if broken else f"target {pattern.target!r} was not found")
         )
     if pattern.fault:
         raise FarmError(
-            f"{crash.id} is of the planted fault {pattern.fault}, which only the farm has: there "
-            f"is nothing to export; show it by 'fuzz replay {crash.id}'"
+            f"{crash.id} is caused by the injected bug {pattern.fault}, which exists only in "
+            f"fuzzfarm, so it cannot be exported: replay it with 'fuzz replay {crash.id}'"
         )
     check = found.target.checks.get(pattern.check or "")
     subject = found.target.subjects.get(pattern.subject or "")
     if check is None or subject is None:
         raise FarmError(
-            f"{crash.id} cannot become a test: target {found.name} has no longer what "
-            f"{crash.example.selection} names"
+            f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
+            f"check or subject of {crash.example.selection}"
         )
     if what := engine_of(check).not_exportable:
         raise FarmError(
-            f"{crash.id} is {what}, not a file of bytes: there is no export of "
-            f"it; show it by 'fuzz replay {crash.id}'"
+            f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
+            f"replay it with 'fuzz replay {crash.id}'"
         )
     return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
 
@@ -204,7 +206,12 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
     imports = layout.import_lines(wanted).split("\n")
     if metered:
-        imports = [f"import {_METER}", *imports, "", f"{_METER}.every = 1  # measure always"]
+        imports = [
+            f"import {_METER}",
+            *imports,
+            "",
+            f"{_METER}.every = 1  # measure every execution",
+        ]
     return isolated.Calls(tuple(imports), made, check, behind=case.is_row)
 
 
@@ -238,8 +245,8 @@ def _docstring(case: _Case, closure: Closure) -> str:
         f"({case.check.summary}), subject {case.pattern.subject} ({subject.summary}).",
         " ".join(_history(crash)),
         _promise(case, closure),
-        f"All it needs: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
-        f"With the farm, fuzzfarm: {crash.replay}",
+        f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
+        f"To replay it with fuzzfarm: {crash.replay}",
     ]
     shown = [
         textwrap.fill(in_docstring(text), _WIDTH, break_long_words=False, break_on_hyphens=False)
@@ -259,18 +266,18 @@ def _history(crash: Crash) -> Iterator[str]:
         yield f"Seen in {crash.package} {', '.join(crash.versions)}."
     for searched, found in crash.bisections.items():
         if found.first_bad is not None:
-            yield f"It came with {found.first_bad} ({searched})."
+            yield f"It first appeared in {found.first_bad} ({searched})."
         if found.first_fixed is not None:
-            yield f"It is gone from {found.first_fixed} on ({searched})."
+            yield f"It was fixed in {found.first_fixed} ({searched})."
     if crash.reproduced:
-        yield f"It failed {crash.reproduced} times when tried again."
+        yield f"It failed in {crash.reproduced} replays."
 
 
 def _promise(case: _Case, closure: Closure) -> str:
     promise = isolated.promise(case.crash)
     prefixes = case.subject.instrument if case.subject.package is None else ()
     if any(below(module.name, own) for own in prefixes for module in closure.modules):
-        promise += " The subject comes from no package: its code, as it was, is copied below."
+        promise += " The subject is not from a package, so a snapshot of its code is copied below."
     return promise
 
 
@@ -351,7 +358,8 @@ def _require_python(crash: Crash, source: str, *parts: str) -> None:
         compile(source, file_name(crash), "exec")
     except (SyntaxError, ValueError) as error:
         raise FarmError(
-            f"{crash.id} cannot become a test: its code does not fit into one file: {error}"
+            f"{crash.id} cannot be exported as a test: its code does not compile as one "
+            f"file: {error}"
         ) from error
 
 

@@ -12,6 +12,8 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.triage import finding
+from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
@@ -37,7 +39,7 @@ MAX_FACT = 300
 MAX_LISTED = 20
 
 COLOURS = {LABEL: "b60205"}
-DESCRIPTIONS = {LABEL: "found by fuzzfarm; kept up to date by it"}
+DESCRIPTIONS = {LABEL: "Found by fuzzfarm, which keeps this issue up to date"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -83,8 +85,8 @@ def report(crash: Crash, told: Told) -> list[str]:
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
         f"Found by fuzzfarm as {code(crash.id)} with {code(example.selection[:MAX_FACT])}. "
-        "The labels `wontfix` and `fuzz-ignore` make it leave this issue alone; after a fix it "
-        "closes the issue.",
+        "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
+        "`fuzz-ignore` to stop all updates.",
         *_test(told),
     ]
 
@@ -111,12 +113,12 @@ def sightings(crash: Crash, total: Tally) -> str:
 
 def uncounted() -> str:
     """Return the text that replaces a redundant occurrence comment."""
-    return "Counted in the comment above."
+    return "These occurrences are counted in the comment above."
 
 
 def said_above() -> str:
     """Return the text that replaces a comment that another machine posted at the same time."""
-    return "Said above."
+    return "Another machine posted the same comment above."
 
 
 def closed(crash: Crash, passed: Trial) -> str:
@@ -125,7 +127,7 @@ def closed(crash: Crash, passed: Trial) -> str:
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
     mark = markers.step("closed", crash.id, _version(passed))
     return (
-        f"Fixed: the input did not fail in {passed.tries} clean replays of "
+        f"Fixed: the input did not fail in {passed.tries} fresh-process replays of "
         f"{_named(crash, passed)}.{first}\n\n{mark}"
     )
 
@@ -134,7 +136,8 @@ def reopened(crash: Crash, failed: Trial) -> str:
     """Return the comment for reopening the issue."""
     mark = markers.step("reopened", crash.id, _version(failed))
     return (
-        f"It is back: the input failed in {failed.failed} of {failed.tries} clean replays of "
+        f"The crash is back: the input failed in {failed.failed} of {failed.tries} fresh-process "
+        "replays of "
         f"{_named(crash, failed)}.\n\n{mark}"
     )
 
@@ -157,19 +160,23 @@ def _fitted(marked: list[str], sections: list[str]) -> str:
             return body
         kept.pop()
         left = len(sections) - len(kept)
-        note = [f"({left} sections did not fit into an issue; `triage show` has them.)"]
+        note = [f"({left} sections did not fit into an issue; see `triage show`.)"]
 
 
 def _what_failed(crash: Crash, told: Told) -> str:
-    failure = crash.example.failure
-    lines = [f"{code(_cut(crash.title))}"]
-    for name, summary in told.invariants[:MAX_LISTED]:
-        lines.append(f"- broken promise of {code(f'{crash.target}:{name}')}: {code(summary)}")
-    if failure.about:
-        lines.append(f"- the oracle compared: {code(_cut(failure.about))}")
-    if failure.message:
-        lines.append(f"- it said: {code(_cut(failure.message))}")
-    return "\n".join([lines[0], "", *lines[1:]]).rstrip()
+    """Return the first section: the title, the explanation and the checks that failed."""
+    lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
+    checks = [
+        f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
+        for name, summary in told.invariants[:MAX_LISTED]
+    ]
+    block = fence(_without_home("\n".join(lines)))
+    return "\n".join([code(_cut(crash.title)), "", block, "", *checks]).rstrip()
+
+
+def _without_home(text: str) -> str:
+    """Replace the user's home directory with `~`, so that an issue does not reveal its name."""
+    return text.replace(f"{pathlib.Path.home()}/", "~/")
 
 
 def _facts(crash: Crash) -> str:
@@ -179,7 +186,7 @@ def _facts(crash: Crash) -> str:
         ("failed in", _listed(crash.versions)),
         ("kind", code(crash.kind)),
         ("subjects", _listed(crash.subjects)),
-        ("with", _listed(example.requirements)),
+        ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
         ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
         ("first seen", moment(crash.first_s)),
@@ -194,8 +201,8 @@ def _facts(crash: Crash) -> str:
 
 def _reliability(crash: Crash) -> str:
     if not crash.example.tries:
-        return "not tried again yet"
-    return f"failed {crash.example.failed} of {crash.example.tries} times in clean processes"
+        return "not replayed yet"
+    return f"failed {crash.example.failed} of {crash.example.tries} times in fresh processes"
 
 
 def _replay(crash: Crash) -> str:
@@ -204,7 +211,7 @@ def _replay(crash: Crash) -> str:
     if example.size_bytes <= MAX_ECHO_BYTES and not example.has_secret:
         pins = "".join(f" --with {shlex.quote(pin)}" for pin in example.requirements)
         lines += [
-            "# or, where it is not known:",
+            "# or, on a machine that has not stored this crash:",
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
@@ -220,8 +227,9 @@ def _input(crash: Crash) -> list[str]:
     whole = example.size_bytes <= MAX_BASE64_BYTES
     if not whole:
         facts += (
-            f"; only its first {HEX_BYTES} are shown, all are in `crashes/{crash.id}/input` of the "
-            f"home that found it, and in `triage export`"
+            f"; only the first {HEX_BYTES} bytes are shown. The whole input is in "
+            f"`crashes/{crash.id}/input` of the state directory, and in `triage export "
+            "--format json`"
         )
     encoded = base64.b64encode(example.data if whole else example.data[:HEX_BYTES]).decode()
     lines = "\n".join(encoded[at : at + 76] for at in range(0, len(encoded), 76))
@@ -233,12 +241,7 @@ def _input(crash: Crash) -> list[str]:
 
 
 def _stack(crash: Crash) -> str:
-    failure = crash.example.failure
-    text = failure.text.strip("\n")
-    if not text.strip():
-        frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
-        text = "\n".join(frames) or "(none: the process ended without a word)"
-    text = text.replace(f"{pathlib.Path.home()}/", "~/")
+    text = _without_home(finding.stack(crash.example.failure))
     if len(text) <= MAX_STACK:
         return text
     half = MAX_STACK // 2
@@ -264,7 +267,11 @@ def _listed(texts: tuple[str, ...]) -> str:
 
 def _named(crash: Crash, trial: Trial) -> str:
     package = code(_cut(crash.package))
-    return f"{package} {code(_cut(trial.version))}" if trial.version else f"today's {package}"
+    return (
+        f"{package} {code(_cut(trial.version))}"
+        if trial.version
+        else f"the current code of {package}"
+    )
 
 
 def _version(trial: Trial) -> str:

@@ -147,12 +147,15 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
     room = max(0, rules.cap - filed_today(view, rules.now_s))
     for create in sorted(new, key=lambda create: urgency(create.crash)):
         if create.crash.id in merged:
-            changes.append(Skip(create.crash, "another crash goes by its id, too"))
+            changes.append(Skip(create.crash, "its ID is an alias of another crash"))
         elif room:
             room -= 1
             changes.append(create)
         else:
-            why = f"{rules.cap} new issues a day is the cap: it comes another day"
+            why = (
+                f"the cap of {rules.cap} new issues in 24 hours is reached; a later run "
+                "will file it"
+            )
             changes.append(Skip(create.crash, why, tomorrow=True))
     return changes
 
@@ -197,7 +200,7 @@ def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]
     if found.target is found.thread:
         why = _quiet(crash, found.thread, rules)
     else:
-        why = f"nothing new; #{found.thread.number} is a duplicate of it"
+        why = f"nothing new; #{found.thread.number} is a duplicate of this issue"
     return (*healed, *(changes or (Skip(crash, why, found.target),)))
 
 
@@ -303,8 +306,11 @@ def _quiet(crash: Crash, thread: Thread, rules: Rules) -> str:
         passed = [one for one in crash.trials.values() if not one.failed]
         tries = max(passed, key=_order).tries
         if tries < rules.close_after:
-            return f"fixed: {tries} of {rules.close_after} clean replays before it is closed"
-        return "a person opened it again"
+            return (
+                f"fixed, but only {tries} of the {rules.close_after} replays needed for closing "
+                "have passed"
+            )
+        return "someone reopened the issue"
     return "nothing new"
 
 

@@ -195,9 +195,9 @@ class Filing:
         self._note(crash, thread)
         if not thread.is_ours:
             raise FarmError(
-                f"{self.view.repo} dropped the labels of #{thread.number}: without {LABEL!r} no "
-                "other machine finds it again; give the token write access to issues, put the "
-                "label on it, and run again"
+                f"{self.view.repo} dropped the labels of #{thread.number}: without {LABEL!r} "
+                "other machines cannot find the issue; give the token write access to issues, "
+                "add the label by hand, and run the command again"
             )
         yield Done("create", crash, thread.number, thread.url, body.title(crash))
         self._found(crash)
@@ -231,7 +231,7 @@ class Filing:
         crash = action.crash
         text = self.hide(body.private(crash, self.told(crash), action.reason))
         is_new = sensitive.write(self.home, crash, text)
-        said = f"{action.reason}: {'written to' if is_new else 'nothing new in'}"
+        said = f"{action.reason}: {'report written to' if is_new else 'report unchanged in'}"
         return Done("private", crash, why=f"{said} {sensitive.path(self.home, crash)}")
 
     def _note(self, crash: Crash, thread: Thread | None = None) -> None:

@@ -46,15 +46,21 @@ def describe(action: Action) -> Done:
     number, url = action.thread.number, action.thread.url
     match action:
         case Adopt():
-            return Done("adopt", crash, number, url, "it was filed under an older id")
+            return Done("adopt", crash, number, url, "the issue was filed under an older crash ID")
         case Update(total=total, comment=comment):
-            how = "edited" if comment else "first comment"
+            how = "comment edited" if comment else "comment added"
             return Done("update", crash, number, url, f"seen {total.count:,} times, {how}")
         case Close(passed=passed):
-            why = f"{passed.tries} clean replays of {passed.version or 'what is there today'}"
+            why = f"{passed.tries} passing replays of {passed.version or 'the current code'}"
             return Done("close", crash, number, url, why)
         case Reopen(failed=failed):
-            why = f"failed again in {failed.version or 'what is there today'}"
+            why = f"failed again in {failed.version or 'the current code'}"
             return Done("reopen", crash, number, url, why)
         case Heal(keeper=keeper):
-            return Done("heal", crash, number, url, f"a duplicate of #{keeper}: two filed at once")
+            return Done(
+                "heal",
+                crash,
+                number,
+                url,
+                f"a duplicate of #{keeper}, which another machine filed at the same time",
+            )

@@ -22,8 +22,8 @@ def alone(name: str, wait_s: float) -> Iterator[None]:
     try:
         if not locks.acquire(descriptor, wait_s, what=f"another `triage file` on {name}"):
             raise MissingError(
-                f"another `triage file` has been at work on {name} for {wait_s:.0f} s; "
-                "run it again later: whatever is missing then is done then"
+                f"another `triage file` is still working on {name} after {wait_s:.0f} s; run the "
+                "command again later to file whatever is still missing"
             )
         yield
     finally:
@@ -50,5 +50,6 @@ def folder() -> pathlib.Path:
             return place
         tried.append(f"{place}: not a folder that only this user can write")
     raise FarmError(
-        f"no place for a lock file ({'; '.join(tried)}); set XDG_STATE_HOME to a folder"
+        f"no usable folder for a lock file ({'; '.join(tried)}); set XDG_STATE_HOME to a private, "
+        "writable folder"
     )

@@ -88,15 +88,15 @@ class Patience:
                 # ValueError means that the response is not JSON: truncated, or from a proxy.
                 pause = self._judge(what, error, tries)
             except AssertionError as error:  # PyGithub asserts that links stay on the same host
-                raise Refused(f"{what}: GitHub's answer makes no sense ({error})", 0) from None
+                raise Refused(f"{what}: GitHub sent an unexpected response ({error})", 0) from None
             tries += 1
             if pause.wait_s >= self.left_s:
                 until = moment(self.now() + pause.wait_s)
                 raise MissingError(
                     f"{what}: {pause.reason}; the next try would be at {until}, "
-                    "after the time of --seconds"
+                    "which is past the limit of --seconds"
                 )
-            self.say(f"{what}: {pause.reason}; again in {pause.wait_s:.1f} s")
+            self.say(f"{what}: {pause.reason}; retrying in {pause.wait_s:.1f} s")
             self.sleep(pause.wait_s)
             if pause.uncertain:
                 found = done()
@@ -107,19 +107,25 @@ class Patience:
         backoff = min(MAX_PAUSE_S, FIRST_PAUSE_S * 2**tries) * self.rng.uniform(0.5, 1.0)
         if not isinstance(error, github.GithubException):
             kind = (
-                "no answer in time" if isinstance(error, requests.Timeout) else "a cut connection"
+                "the request timed out"
+                if isinstance(error, requests.Timeout)
+                else "the connection failed"
             )
-            kind = kind if isinstance(error, requests.RequestException) else "an unreadable answer"
+            kind = (
+                kind
+                if isinstance(error, requests.RequestException)
+                else "the response was unreadable"
+            )
             return Pause(backoff, f"{kind} ({type(error).__name__})", uncertain=True)
         headers = {name.lower(): str(text) for name, text in (error.headers or {}).items()}
         said = self.hide(safe(_said(error.data))[:MAX_SAID])
         if error.status in (403, 429):
             wait_s = self._limit(headers, said, tries, backoff)
             if wait_s is not None:
-                return Pause(wait_s, f"GitHub's rate limit ({said})", uncertain=False)
+                return Pause(wait_s, f"GitHub's rate limit is reached ({said})", uncertain=False)
         if error.status >= 500 or error.status == 408:
             wait_s = max(backoff, _number(headers.get("retry-after")) or 0.0)
-            return Pause(wait_s, f"GitHub failed with {error.status}", uncertain=True)
+            return Pause(wait_s, f"GitHub failed with status {error.status}", uncertain=True)
         raise Refused(f"{what}: {refusal(error.status, said, self.repo)}", error.status) from None
 
     def _limit(
@@ -152,27 +158,27 @@ def refusal(status: int, said: str, repo: str) -> str:
         case 401:
             return f"GitHub does not accept the token ({said}); set GITHUB_TOKEN to a valid one"
         case 403:
-            return f"the token may not do that in {repo} ({said}); it needs write access to issues"
+            return f"the token lacks permission in {repo} ({said}); it needs write access to issues"
         case 404:
-            return f"{repo} is not there, or the token may not see it ({said})"
+            return f"{repo} does not exist, or the token has no access to it ({said})"
         case 410:
-            return f"issues are disabled in {repo} ({said}), or this one was deleted"
+            return f"issues are disabled in {repo} ({said}), or this issue was deleted"
         case 422:
             return f"GitHub does not accept the content ({said})"
-    return f"GitHub refused with {status} ({said})"
+    return f"GitHub rejected the request with status {status} ({said})"
 
 
 def _said(data: object) -> str:
     """Return the message of an error response, including the validation errors of a 422."""
     if not isinstance(data, dict):
-        return str(data or "without a word")
+        return str(data or "no message")
     reasons = []
     errors = data.get("errors")
     for one in errors if isinstance(errors, list) else []:
         fields = one if isinstance(one, dict) else {"message": one}
         words = [fields.get(name) for name in ("resource", "field", "code", "message")]
         reasons.append(" ".join(str(word) for word in words if word))
-    text = str(data.get("message") or data.get("data") or "without a word")
+    text = str(data.get("message") or data.get("data") or "no message")
     return " ".join(f"{text}{': ' if reasons else ''}{'; '.join(reasons)}".split())
 
 

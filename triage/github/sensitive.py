@@ -33,7 +33,7 @@ _WORDS = re.compile(
     r"unauthori[sz]ed|privileges?|out[- ]of[- ]bounds|use[- ]after[- ]free|disclos\w+)\b",
     re.IGNORECASE,
 )
-"""Words in a violation that suggest a security boundary.
+"""Words in a violation's key that suggest a security boundary.
 
 A check can also declare itself with `Fuzz.sensitive`.
 """
@@ -51,18 +51,18 @@ def reason(crash: Crash, registry: Registry) -> str:
     kind = failure.type
     by_signal = kind.startswith("SIG") and kind not in HARMLESS_SIGNALS
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
-        return f"native code died of {kind}, which may be a memory error"
+        return f"native code crashed with {kind}, which may be a memory error"
     if _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (found := _WORDS.search(failure.about)):
-        return f"the oracle names a border ({found[0]})"
+        return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
     if target is None:
-        return f"target {crash.target!r} is not known here, so nobody says that it may be told"
+        return f"target {crash.target!r} was not found, so the crash may be sensitive"
     for check in crash.checks:
         known = target.target.checks.get(check)
         if known is None:
-            return f"check {crash.target}:{check} is not known here, so nobody says it may be told"
+            return f"check {crash.target}:{check} was not found, so the crash may be sensitive"
         if getattr(known, "sensitive", False):
             return f"check {crash.target}:{check} is declared sensitive"
     return ""

@@ -211,7 +211,10 @@ def _followed(found: Place, view: View) -> Place:
             why = f"#{target.number} is marked as a duplicate, without `Duplicate of #NUMBER`"
             return dataclasses.replace(found, refusal=why)
         if number in view.gone or number in passed or len(passed) > MAX_DUPLICATES:
-            why = f"#{first} is marked as a duplicate of #{number}, which leads nowhere"
+            why = (
+                f"#{first} is marked as a duplicate of #{number}, which does not lead to an "
+                "existing original issue"
+            )
             return dataclasses.replace(found, refusal=why)
         target = view.threads.get(number)
         if target is None or target.comments is None:
@@ -227,7 +230,7 @@ def _ruled(thread: Thread) -> str:
         if thread.has(label):
             return f"#{thread.number} is labelled {label}"
     not_planned = not thread.is_open and thread.reason == NOT_PLANNED
-    return f"a person closed #{thread.number} as not planned" if not_planned else ""
+    return f"#{thread.number} was closed as not planned" if not_planned else ""
 
 
 def is_decided(thread: Thread) -> bool:

@@ -87,7 +87,7 @@ class Tracker:
             repo = self._github.get_repo(self._name)
             closed = "is archived: nothing can be filed there" if repo.archived else ""
             if not repo.has_issues:
-                closed = "has its issues disabled: switch them on in its settings"
+                closed = "has its issues disabled: enable them in the repository's settings"
             return repo, repo.full_name, bool(repo.private), closed
 
         self._repo, name, private, closed = self._patience.attempt("opening the repository", read)
@@ -101,7 +101,7 @@ class Tracker:
         A GitHub App's token, as in workflows, may not read `/user`, but GraphQL names its bot.
         """
         user = self._github.get_user()
-        asked = "asking whose token it is"
+        asked = "looking up the token's account"
         with contextlib.suppress(Refused):
             return self._patience.attempt(asked, lambda: user.login)
         told = self._graph(asked, _WHO, {}).get("viewer") or {}
@@ -155,7 +155,7 @@ class Tracker:
         owner, _, name = self._opened.full_name.partition("/")
         about = {"owner": owner, "name": name, "number": number}
         for field in _LINKS:
-            told = self._graph(f"reading what #{number} duplicates", _ORIGINAL % field, about)
+            told = self._graph(f"looking up the original of #{number}", _ORIGINAL % field, about)
             issue = (told.get("repository") or {}).get("issue") or {}
             events = (issue.get("timelineItems") or {}).get("nodes") or [{}]
             linked = issue.get("duplicateOf") or (events[-1] or {}).get("canonical") or {}
@@ -293,7 +293,7 @@ class Tracker:
             if name.casefold() in self._labels:
                 continue
             try:
-                self._patience.attempt(f"making the label {name!r}", self._maker(name))
+                self._patience.attempt(f"creating the label {name!r}", self._maker(name))
             except Refused as refused:
                 if refused.status != 422 or "already_exists" not in str(refused):
                     raise
@@ -316,11 +316,15 @@ def _check_address(api: str) -> None:
         address = urllib.parse.urlsplit(api)
         _ = address.port
     except ValueError as error:
-        raise FarmError(f"--api {api!r} is no address ({error}); GitHub's is {GITHUB}") from None
+        raise FarmError(
+            f"--api {api!r} is not a valid URL ({error}); GitHub's API is at {GITHUB}"
+        ) from None
     if address.scheme not in ("http", "https") or not address.hostname or address.username:
-        raise FarmError(f"--api {api!r} is no address of an API; GitHub's is {GITHUB}")
+        raise FarmError(
+            f"--api {api!r} is not an http(s) URL without a login; GitHub's API is at {GITHUB}"
+        )
     if address.scheme == "http" and address.hostname not in _LOOPBACK:
-        raise FarmError(f"--api {api!r} would show the token to the network; write https://")
+        raise FarmError(f"--api {api!r} would send the token unencrypted; use https://")
 
 
 def _thread(issue: Issue) -> Thread:

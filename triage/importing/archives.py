@@ -70,7 +70,7 @@ class Unpacker:
         except FullError as full:
             yield Refused(archive.label, str(full))
         except (RefusedError, *DAMAGED) as error:
-            yield Refused(archive.label, f"cannot be unpacked to its end: {_said(error)}")
+            yield Refused(archive.label, f"cannot be unpacked completely: {_said(error)}")
 
     def inflate(self, packed: Entry) -> Entry | Refused:
         """Decompress a single file. A file that only has a compressed file's suffix is copied."""
@@ -123,7 +123,9 @@ class Unpacker:
                     else:
                         yield Entry(name, path, _label(archive, item.name), _sane(item.mtime))
                 if stream.last.strip(b"\0") or len(stream.last) != tarfile.BLOCKSIZE:
-                    raise RefusedError("it is cut off or damaged")  # `tarfile` just stops
+                    raise RefusedError(
+                        "the archive is truncated or damaged"
+                    )  # `tarfile` just stops
                 while stream.read(CHUNK_BYTES):  # the compressor's checksum is at the end
                     pass
 
@@ -173,7 +175,7 @@ def _label(archive: Entry, name: str) -> str:
 
 def _check_new(name: str, seen: set[str]) -> None:
     if alike(name) in seen:
-        raise RefusedError("there are two of this name")
+        raise RefusedError("the archive has two entries with this name")
     seen.add(alike(name))
 
 
@@ -185,7 +187,9 @@ def _check_zipped(item: zipfile.ZipInfo) -> None:
     if item.flag_bits & 0x41:
         raise RefusedError("encrypted")
     if item.compress_type not in _METHODS:
-        raise RefusedError(f"packed by method {item.compress_type}, which no artifact of CI uses")
+        raise RefusedError(
+            f"compressed with the unsupported zip method {item.compress_type}: unpack it first"
+        )
     if item.file_size > FILE_BYTES and may_matter(item.filename):
         raise RefusedError(too_big(FILE_BYTES))
 

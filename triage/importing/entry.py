@@ -95,8 +95,8 @@ class Budget:
         self.spent += size_bytes
         if self._bytes < 0:
             raise FullError(
-                f"unpacked it has more than {self.total_bytes >> 20} MiB: the rest is not read; "
-                "--max-mib N allows more"
+                f"the unpacked size is more than {self.total_bytes >> 20} MiB: the rest is not "
+                "read; raise --max-mib to allow more"
             )
 
 

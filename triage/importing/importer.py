@@ -78,7 +78,7 @@ class Intake:
         else:
             found = self._take_found(sort(entries))
             if not found and len(self.account.refused) == refused and not _is_home(source):
-                reason = "nothing to import is in it: no home, no crash files, no export"
+                reason = "nothing to import: it contains no state directory, crash files or export"
                 self.account.refused.append(Refused(str(source), reason))
 
     def _take_file(self, entry: Entry, as_input: bool) -> None:
@@ -91,8 +91,8 @@ class Intake:
         else:
             name = shlex.quote(entry.label)
             reason = (
-                "no home, archive, export or crash file by its looks; "
-                f"if it is an input, say of what: triage import {name} --on resp:parse"
+                "not recognized as a state directory, archive, export or crash file; "
+                f"if it is a raw input, select a check, as in: triage import {name} --on resp:parse"
             )
             self.account.refused.append(Refused(entry.label, reason))
 

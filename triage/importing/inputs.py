@@ -27,7 +27,7 @@ def job_of(selection: str, registry: Registry, home: Home) -> Job:
     if not jobs:
         raise MissingError("; ".join(missing))
     names = ", ".join(job.name for job in jobs[:8]) + (" and more" if len(jobs) > 8 else "")
-    raise FarmError(f"--on {selection} means {names}: name one of them")
+    raise FarmError(f"--on {selection} selects {names}: name one of them")
 
 
 def run_of(job: Job, data: bytes) -> str:

@@ -80,7 +80,7 @@ def cleaned(name: str) -> str:
     Raise RefusedError if the name could point outside the archive on any operating system.
     """
     if not name or "\0" in name:
-        raise RefusedError("it has no proper name")
+        raise RefusedError("its name is empty or contains a NUL byte")
     if len(name) > MAX_NAME:
         raise RefusedError("its name is too long")
     if "\\" in name:

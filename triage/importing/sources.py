@@ -39,7 +39,8 @@ def check(source: pathlib.Path) -> None:
     except (OSError, ValueError) as error:  # ValueError: a NUL in the path
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise FarmError(
-            f"{source} cannot be read: {reason}; name a home, an archive, an export or crash files"
+            f"{source} cannot be read: {reason}; name a state directory, an archive, an export or "
+            "crash files"
         ) from error
 
 
@@ -77,7 +78,7 @@ def _expanded(
         elif is_passed(entry.name):
             continue
         elif nested < 0:
-            yield Refused(entry.label, "packed too deep: unpack it first")
+            yield Refused(entry.label, "archives are nested too deeply: unpack it first")
         else:
             yield from _expanded(unpacker.unpack(entry), unpacker, nested - 1)
 

@@ -81,7 +81,13 @@ def exported(entry: Entry) -> Iterator[Crash | Refused] | None:
         return None
     crashes = record["crashes"]
     if record["format"] != 1 or not isinstance(crashes, list):
-        return iter([Refused(entry.label, "an export of a form that this version does not know")])
+        return iter(
+            [
+                Refused(
+                    entry.label, "an export in a format that this version of fuzzfarm cannot read"
+                )
+            ]
+        )
     return (
         _of_record(item, f"{entry.label}, crash {number}") for number, item in enumerate(crashes, 1)
     )
@@ -94,10 +100,10 @@ def _of_record(record: Any, label: str) -> Crash | Refused:
         trace = str(facts.pop("trace")).encode("utf-8", "backslashreplace")
         name = str(facts["id"])
         if not CRASH_FOLDER.fullmatch(name):
-            raise ValueError("its id is none")
+            raise ValueError("the crash ID is invalid")
         text = json.dumps(facts).encode("ascii")
     except KeyError as error:
-        return Refused(label, f"it lacks {error}")
+        return Refused(label, f"the field {error} is missing")
     except (ValueError, TypeError, RecursionError) as error:
         return Refused(label, _reason(error))
     content = {"crash.json": text, "input": data, "trace.txt": trace}
@@ -131,7 +137,7 @@ def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
         return True
     if known.startswith(text):
         return False
-    return Refused(entry.label, f"it is another journal of run {run} than the one that is kept")
+    return Refused(entry.label, f"differs from the stored event log of run {run}")
 
 
 def _masked(journal: bytes) -> bytes:
@@ -153,7 +159,7 @@ def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
     except RefusedError as error:
         return Refused(entry.label, str(error))
     if hashlib.sha256(data).hexdigest() != sha256:
-        return Refused(entry.label, "its content does not fit its name")
+        return Refused(entry.label, "its content does not match the sha256 in its name")
     if found := masking.current().in_input(data):
         return Refused(entry.label, f"it contains the value of {found[0].variable}")
     return keep(path, data)

@@ -58,7 +58,7 @@ class Unpacked:
                     return b""
                 self._decompressor = unpacker = self._make()
             elif unpacker.needs_input and not (data := self._file.read(CHUNK_BYTES)):
-                raise RefusedError("it is cut off")
+                raise RefusedError("the compressed data is truncated")
             if piece := unpacker.decompress(data, size):
                 return piece
 
@@ -83,8 +83,8 @@ def _zstd() -> Callable[[], Decompressor]:
         zstd: Any = importlib.import_module("compression.zstd")
     except ImportError:
         raise RefusedError(
-            "it is packed with zstandard, which Python reads from 3.14 on: "
-            "unpack it first, `zstd -d FILE`"
+            "it is compressed with zstandard, which needs Python 3.14 or later: "
+            "unpack it first with `zstd -d FILE`"
         ) from None
     window = {zstd.DecompressionParameter.window_log_max: LZMA_BYTES.bit_length() - 1}
     return lambda: zstd.ZstdDecompressor(options=window)
@@ -106,7 +106,7 @@ class Forward:
     def read(self, size: int = -1) -> bytes:
         """Return the next `size` bytes, or fewer at the end."""
         if not 0 <= size <= HEADER_BYTES:
-            raise RefusedError("a header in it is too long")
+            raise RefusedError("a tar header is too long")
         pieces: list[bytes] = []
         while size > 0 and (piece := self._read(min(size, CHUNK_BYTES))):
             self._budget.spend(len(piece))
@@ -141,5 +141,5 @@ class Directory(io.FileIO):
             size = max(self.seek(0, io.SEEK_END) - at, 0)
             self.seek(at)
         if size > DIRECTORY_BYTES:
-            raise RefusedError("its directory is too long")
+            raise RefusedError("the zip's central directory is too long")
         return super().read(size) or b""

@@ -131,7 +131,9 @@ def minimize_job(
     input so far. Raise FarmError if the job cannot run.
     """
     if len(data) > CAPACITY // 4:
-        raise FarmError(f"the input has {len(data)} bytes: at most {CAPACITY // 4} can be reduced")
+        raise FarmError(
+            f"the input has {len(data)} bytes: at most {CAPACITY // 4} can be minimized"
+        )
     with contextlib.ExitStack() as stack:
         work = _Work(job, folder, options or Options(), tell, stack)
         return work.run(data, fingerprint)

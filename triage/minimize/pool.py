@@ -265,7 +265,7 @@ class Pool:
             case Refused(message=text, exit_code=code):
                 raise (MissingError if code == MissingError.exit_code else FarmError)(text)
             case Broke(text=text):
-                raise RuntimeError(f"the minimizing process broke:\n{text}")
+                raise RuntimeError(f"internal error in the minimizing process:\n{text}")
             case Other(batch=number, candidate=index, fingerprint=mark):
                 if child.batch is not None and child.batch.number == number:
                     self._meet(mark, child.batch.cases[index])
@@ -298,7 +298,9 @@ class Pool:
         self._children.remove(child)
         child.close()
         if self._deaths > MAX_DEATHS:
-            raise FarmError(f"the minimizing process ended ({cause_of(code)}): {said}")
+            raise FarmError(
+                f"the minimizing process exited unexpectedly ({cause_of(code)}): {said}"
+            )
         if child.batch is not None:
             row.give_back(child.batch)
 

@@ -110,8 +110,8 @@ def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     lines = out.splitlines()
     assert code == 0
     assert lines[0] == (f"{crash.id}: first bad 1.2 (last good 1.0); fixed in 2.2 (last bad 2.1)")
-    assert "1.2: fails at another place: IndexError" in out
-    assert "2.2: fails in another way: KeyError" in out
+    assert "1.2: fails at another source location: IndexError" in out
+    assert "2.2: fails with a different crash: KeyError" in out
     assert err.splitlines()[0].startswith("2.0: bad (")
     fact = crashes.load(home, crash.id).bisections["package fizz"]
     assert (fact.last_good, fact.first_bad, fact.last_bad, fact.first_fixed) == (
@@ -173,12 +173,12 @@ def test_the_search_can_be_bounded(
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["--good", "9.9"], "'9.9' is no released version of fizz"),
-        (["--bad", "nonsense"], "'nonsense' is no released version of fizz"),
-        (["--good", "2.1"], "fails there as well"),
-        (["--bad", "2.3"], "does not fail in 2.3 when tried again"),
+        (["--good", "9.9"], "'9.9' is not a released version of fizz"),
+        (["--bad", "nonsense"], "'nonsense' is not a released version of fizz"),
+        (["--good", "2.1"], "fails in that version too"),
+        (["--bad", "2.3"], "does not fail in 2.3 when it is replayed"),
         (["--seconds", "0"], "--seconds 0: give a number above 0"),
-        (["--seconds", "0.0001"], "no time to try even one"),
+        (["--seconds", "0.0001"], "the time ran out before any"),
         (["--git", "/nowhere"], "--git /nowhere is no folder"),
         (["--git", "."], "not a git repository"),
     ],
@@ -249,4 +249,4 @@ def test_the_farms_own_subjects_have_no_versions(
     crash = store(home, "canary:sing@reference", b"EX", project)
     code, _, err = ran(capsys, crash.id)
     assert (code, len(err.splitlines())) == (2, 1)
-    assert "part of the farm itself" in err
+    assert "is built into fuzzfarm" in err

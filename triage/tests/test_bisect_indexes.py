@@ -155,7 +155,7 @@ def test_a_login_that_is_missing_or_wrong_is_one_line(
     with pytest.raises(MissingError) as refused:
         released("fizz")
     said = str(refused.value)
-    assert "refuses the login of uv's settings, or has none" in said
+    assert "requires a login, or rejects the configured one" in said
     assert "UV_INDEX_NAME_USERNAME" in said
     assert f"{shelf.address}/closed" in said
     assert "somebody" not in said

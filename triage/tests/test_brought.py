@@ -92,7 +92,7 @@ def test_related_errors_of_one_function_are_probably_the_same():
     others.append(dataclasses.replace(second, package="another"))
     (one,) = likenesses([*others, second, first])
     assert (one.into, one.crash) == (first.id, second.id)
-    assert "a value of another type" in one.why
+    assert "a value of the wrong type" in one.why
 
 
 @pytest.mark.parametrize(

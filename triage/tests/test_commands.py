@@ -86,7 +86,7 @@ def test_list_chooses(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     ):
         code, out, err = ran(capsys, "list", *args)
         assert (0, chosen) == (code, [line.split()[0] for line in out.splitlines()])
-        assert bool(chosen) != ("no such crashes in" in err)
+        assert bool(chosen) != ("no matching crashes in" in err)
     assert ran(capsys, "list", "--state", "odd")[0] == 2
 
 
@@ -112,7 +112,7 @@ def test_show_tells_all(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     for part in (
         crash.fingerprint,
         crash.example.sha256,
-        "confirmed, failed 3/3 times when tried again",
+        "confirmed, failed in 3/3 replays",
         "resp:parse@redis-py==8.1.0",
         "3 times in 1 runs",
         "  \tValueError: bad \\x1b[31m number",
@@ -152,7 +152,7 @@ def test_big_inputs_and_silent_deaths(home: Home, capsys: pytest.CaptureFixture[
     crash, _ = record(home, death)
     _, out, _ = ran(capsys, "show", crash.id)
     assert "… and 3976 more bytes" in out
-    assert "ended without a word" in out
+    assert "ended without printing a stack" in out
     assert out.count("\n") < 100
 
 

@@ -230,8 +230,8 @@ def test_a_person_overrules(farm: Farm, hunted: Path) -> None:
 
 
 MISTAKES = [
-    (["verify"], "say --all"),
-    (["verify", "X", "--all"], "say --all"),
+    (["verify"], "or --all, but not both"),
+    (["verify", "X", "--all"], "or --all, but not both"),
     (["verify", "X", "--times", "0"], "--times 0"),
     (["accept", "X"], "--reason"),
     (["accept", "X", "--reason", " "], "--reason"),

@@ -69,7 +69,7 @@ def test_all_crashes_or_those_that_were_named(home: Home, export: Export) -> Non
         code, out, err = export("--format", "json", *args)
         assert code == 0
         assert [crash["id"] for crash in json.loads(out)["crashes"]] == chosen
-        assert ("no such crashes in" in err) == (not chosen)
+        assert ("no matching crashes in" in err) == (not chosen)
 
 
 def test_what_is_fixed_is_no_alert(home: Home, export: Export) -> None:
@@ -85,7 +85,7 @@ def test_what_is_fixed_is_no_alert(home: Home, export: Export) -> None:
         code, out, err = export("--format", "sarif", *args)
         results = json.loads(out)["runs"][0]["results"]
         assert (code, [result["properties"]["crash"] for result in results]) == (0, chosen)
-        left = "left out, as GitHub would show them as open alerts: 1 fixed\n"
+        left = "omitted because GitHub would show them as open alerts: 1 fixed\n"
         assert err == ("" if args else left)
 
 
@@ -108,13 +108,13 @@ def test_a_file_is_replaced_as_a_whole(home: Home, export: Export, form: str) ->
 
 
 def test_several_tests_go_into_a_folder(home: Home, export: Export) -> None:
-    """Named one a line; a crash that cannot become a test is told and stops no other."""
+    """Named one a line; a crash that cannot be exported as a test is told and stops no other."""
     one, two = stored(home), stored(home, "odd")
     gone, _ = record(home, dataclasses.replace(sighting("error"), target="gone"))
     code, out, err = export("--format", "pytest", "-o", "tests/fuzz")
     names = sorted(f"tests/fuzz/test_{crash.id.replace('-', '_')}.py" for crash in (one, two))
     assert (code, out.splitlines()) == (2, names)
-    assert err == (f"triage: {gone.id} cannot become a test: there is no target 'gone' here\n")
+    assert err == (f"triage: {gone.id} cannot be exported as a test: target 'gone' was not found\n")
     assert all(pathlib.Path(name).read_text(encoding="utf-8") for name in names)
     code, out, err = export(one.id, "--format", "pytest", "-o", "tests")
     assert (code, out, err) == (0, f"tests/test_{one.id.replace('-', '_')}.py\n", "")
@@ -140,7 +140,7 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
     for args, told in (
         (["crash-ffff", "--format", "json"], "no crash 'crash-ffff'"),
         (["--format", "pytest"], "2 tests do not fit into one file"),
-        (["--format", "pytest", "--state", "fixed"], "there is no crash to make a test of"),
+        (["--format", "pytest", "--state", "fixed"], "there is no crash to export as a test"),
         (["--format", "json", "-o", "absent/x.json"], "cannot be written: No such file"),
         (["--format", "json", "-o", "home"], "is a folder: name a file"),
         (["--format", "pytest", "-o", os.devnull], "cannot be made: File exists"),

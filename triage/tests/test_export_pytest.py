@@ -93,7 +93,7 @@ def test_the_farms_own_subjects_are_copied(
     assert set(ended.values()) == {"FAILED"}
     assert len(ended) == 3
     told = " ".join(tests[0].read_text(encoding="utf-8").split())
-    assert "The subject comes from no package: its code, as it was, is copied below." in told
+    assert "The subject is not from a package, so a snapshot of its code is copied below." in told
 
 
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
@@ -149,7 +149,7 @@ def test_what_cannot_become_a_test_is_told(
 ) -> None:
     """One line that names the crash, or the module that is in the way."""
     for part, told in (
-        ("target", "there is no target 'gone' here"),
+        ("target", "target 'gone' was not found"),
         ("check", "has no longer what frail:gone@frail==1.0 names"),
         ("subject", "has no longer what frail:read@gone==1.0 names"),
     ):

@@ -104,9 +104,9 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["faults", "nothing"], "has no planted faults"),
+        (["faults", "nothing"], "has no bugs to inject"),
         (["faults", "lengths", "--only", "x*"], "names no fault of lengths: greedy, silent"),
-        (["faults", "lengths", "--executions", "0"], "--executions 0: give a number from 1 up"),
+        (["faults", "lengths", "--executions", "0"], "--executions 0: give a number of at least 1"),
         (["run", "lengths", "--fault", "gready"], "did you mean greedy?"),
         (["run", "resp@redis-py==5.0.0", "--fault", "greedy"], "is for a reference subject"),
     ],

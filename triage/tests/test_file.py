@@ -84,7 +84,7 @@ def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.Monk
     code, out, err = desk.file(yes=False)
     assert (code, len(desk.hub.requests)) == (0, asked)
     assert "filed as http" in out
-    assert "not compared with GitHub" in err
+    assert "existing issues were not checked" in err
     assert (desk.hub.writes, sorted((path, path.read_bytes()) for path in _files(desk))) == (
         writes,
         before,
@@ -111,7 +111,7 @@ def test_the_life_of_an_issue(desk: Desk) -> None:
     assert desk.file()[1].startswith("close")
     issue = desk.hub.issues[1]
     assert (issue["state"], issue["state_reason"]) == ("closed", "completed")
-    assert "3 clean replays of `redis` `5.0.2`" in desk.hub.comments_of(1)[1]["body"]
+    assert "3 fresh-process replays of `redis` `5.0.2`" in desk.hub.comments_of(1)[1]["body"]
     assert load(desk.home, crash.id).issues["octo/hello"].closed
 
     desk.hub.issues[1]["closed_at"] = "2025-01-01T00:00:00Z"
@@ -176,7 +176,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     assert (code, len(desk.ours)) == (0, 2)
     left = [line.split()[1] for line in out.splitlines() if line.startswith("postpone")]
     assert len(left) == 3
-    assert f"left for another day: {', '.join(left)}" in err
+    assert f"postponed because of --cap: {', '.join(left)}" in err
     assert "2 new issues a day is the cap" in out
     assert len(desk.ours) == 2
     desk.file("--cap", "2")
@@ -194,14 +194,14 @@ def test_what_is_not_sure_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     canary = desk.seen(3, target="canary", check="sing")
     code, out, _ = desk.file()
     assert (code, desk.ours) == (0, [])
-    assert f"{new.id}  new: `triage verify {new.id}`" in out
+    assert f"{new.id}  new: confirm it with `triage verify {new.id}`" in out
     assert f"{flaky.id}  flaky: " in out
     assert f"{canary.id}  canary fails on purpose" in out
     desk.file(new.id, flaky.id[:12], canary.id)
     assert len(desk.ours) == 3
     bodies = [issue["body"] for issue in desk.hub.issues.values()]
     assert any("failed 1 of 3 times" in text for text in bodies)
-    assert any("not tried again yet" in text for text in bodies)
+    assert any("not replayed yet" in text for text in bodies)
 
 
 DEATH = Failure("death", "SIGSEGV", frames=(Frame("redis.native", "read", 3),))
@@ -210,9 +210,9 @@ ESCAPE = Failure(
 )
 BORDERS = [
     pytest.param({"failure": DEATH}, "died of SIGSEGV", id="native death"),
-    pytest.param({"failure": ESCAPE}, "names a border", id="path escape"),
-    pytest.param({"target": "nowhere"}, "is not known here", id="unknown target"),
-    pytest.param({"check": "gone"}, "is not known here", id="unknown check"),
+    pytest.param({"failure": ESCAPE}, "concerns a security boundary", id="path escape"),
+    pytest.param({"target": "nowhere"}, "was not found", id="unknown target"),
+    pytest.param({"check": "gone"}, "was not found", id="unknown check"),
 ]
 
 

@@ -30,7 +30,7 @@ def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
     writes = len(desk.hub.writes)
     (action,) = json.loads(desk.file("--json")[1])["actions"]
     assert (action["action"], action["issue"]) == ("skip", original)
-    assert action["why"] == "nothing new; #1 is a duplicate of it"
+    assert action["why"] == "nothing new; #1 is a duplicate of this issue"
     assert len(desk.hub.writes) == writes
     assert desk.ours == [(1, "closed"), (original, "open")]
     assert [len(desk.hub.comments_of(number)) for number in (1, original)] == [0, 1]

@@ -50,7 +50,7 @@ def test_a_limit_is_waited_for(desk: Desk) -> None:
     desk.hub.faults = planned(("POST issues", "primary"))
     code, _, err = desk.file("--seconds", "20")
     assert (code, desk.ours) == (0, [(1, "open")])
-    assert "creating an issue: GitHub's rate limit (API rate limit exceeded" in err
+    assert "creating an issue: GitHub's rate limit is reached (API rate limit exceeded" in err
 
 
 def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
@@ -59,7 +59,7 @@ def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
     desk.hub.faults = planned(("POST issues", "silence"))
     code, out, err = desk.file()
     assert (code, desk.ours) == (0, [(1, "open")]), out
-    assert "creating an issue: no answer in time" in err
+    assert "creating an issue: the request timed out" in err
 
 
 @pytest.mark.parametrize(
@@ -68,9 +68,9 @@ def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
         ("GET hello", "401", 2, "does not accept the token (Bad credentials); set GITHUB_TOKEN"),
         ("POST issues", "401", 2, "does not accept the token (Bad credentials)"),
         ("POST issues", "forbidden", 2, "needs write access to issues"),
-        ("GET issues", "404", 2, "is not there, or the token may not see it"),
+        ("GET issues", "404", 2, "does not exist, or the token has no access to it"),
         ("POST issues", "410", 2, "issues are disabled"),
-        ("GET labels", "secondary-bare", 3, "after the time of --seconds"),
+        ("GET labels", "secondary-bare", 3, "past the limit of --seconds"),
     ],
 )
 def test_a_refusal_is_one_line_and_leaves_nothing_half_filed(
@@ -160,7 +160,7 @@ def test_another_process_at_work_is_waited_for_in_vain(desk: Desk) -> None:
         code, _, err = desk.file("--seconds", "1")
         assert time.monotonic() - began < 5
     assert (code, desk.hub.requests) == (3, [])
-    assert "another `triage file` has been at work" in err
+    assert "another `triage file` is still working" in err
 
 
 def test_locks_are_in_a_place_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -182,10 +182,10 @@ def test_locks_are_in_a_place_of_ones_own(tmp_path: Path, monkeypatch: pytest.Mo
     [
         (["--repo", "nonsense"], "write OWNER/NAME"),
         (["--repo", "a/.."], "write OWNER/NAME"),
-        (["--api", "http://example.invalid"], "would show the token to the network"),
-        (["--api", "ftp://x"], "is no address of an API"),
-        (["--api", "http://user:pw@127.0.0.1"], "is no address of an API"),
-        (["--all-new", "crash-1"], "one of the two"),
+        (["--api", "http://example.invalid"], "would send the token unencrypted"),
+        (["--api", "ftp://x"], "is not an http(s) URL without a login"),
+        (["--api", "http://user:pw@127.0.0.1"], "is not an http(s) URL without a login"),
+        (["--all-new", "crash-1"], "or --all-new, but not both"),
         (["crash-000000000000"], "no crash"),
     ],
 )
@@ -214,7 +214,7 @@ def test_the_token_comes_from_the_environment_and_goes_nowhere(
     monkeypatch.setenv("GITHUB_TOKEN", f"{TOKEN} and more")
     code, _, err = desk.file()
     assert code == 2
-    assert "GITHUB_TOKEN holds something that cannot be a token" in err
+    assert "GITHUB_TOKEN is not a valid token" in err
     assert TOKEN not in repr(tracker.Access("https://x", TOKEN))
     monkeypatch.setenv("GITHUB_TOKEN", TOKEN)
     with caplog.at_level(logging.DEBUG):

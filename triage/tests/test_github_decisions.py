@@ -120,12 +120,13 @@ def test_fixed_is_closed_after_enough_replays() -> None:
     assert decided(one, thread(7, one.id)) == ["Close"]
     more = dataclasses.replace(RULES, close_after=4)
     assert (
-        why(one, thread(7, one.id), rules=more) == "fixed: 3 of 4 clean replays before it is closed"
+        why(one, thread(7, one.id), rules=more)
+        == "fixed, but only 3 of the 4 replays needed for closing have passed"
     )
     step = said(body.closed(one, one.trials["5.0.2 passed"]))
     assert decided(one, thread(7, one.id, comments=step, **CLOSED)) == ["Skip"]
     reopened = thread(7, one.id, comments=step, reason="reopened")
-    assert why(one, reopened) == "a person opened it again"
+    assert why(one, reopened) == "someone reopened the issue"
     newer = tried(one, Trial("5.0.4", NOW_S, 0, 3))
     assert decided(newer, reopened) == ["Close"]
     assert decided(crash(0, *FIXED)) == ["Skip"]
@@ -176,7 +177,7 @@ def test_not_planned_stays_closed() -> None:
     """Also when it comes back, and nothing more is said there."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     closed = thread(7, one.id, **(CLOSED | {"reason": "not_planned"}))
-    assert why(one, closed) == "a person closed #7 as not planned"
+    assert why(one, closed) == "#7 was closed as not planned"
 
 
 @pytest.mark.parametrize(
@@ -212,9 +213,9 @@ def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
         word = said(text, association="OWNER")
         return thread(number, *owners, labels=labels, comments=word)
 
-    assert "leads nowhere" in why(one, marked(7, "Duplicate of #7", one.id))
+    assert "does not lead to an existing original" in why(one, marked(7, "Duplicate of #7", one.id))
     circle = (marked(7, "Duplicate of #8", one.id), marked(8, "Duplicate of #7"))
-    assert "leads nowhere" in why(one, *circle)
+    assert "does not lead to an existing original" in why(one, *circle)
     missing = view(marked(7, "Duplicate of #99", one.id)).without(99)
     (skip,) = plan([Candidate(one)], missing, RULES)
     assert isinstance(skip, Skip)

@@ -127,7 +127,7 @@ def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
     [
         (401, "does not accept the token"),
         (403, "needs write access"),
-        (404, "is not there, or the token may not see it"),
+        (404, "does not exist, or the token has no access to it"),
         (410, "issues are disabled"),
         (422, "title is too long"),
         (451, "refused with 451"),

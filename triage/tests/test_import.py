@@ -96,11 +96,11 @@ def test_a_home_comes_whole(
     *lines, summary = out.splitlines()
     assert sorted(line.split()[0] for line in lines) == sorted(crash.id for crash in crashes(other))
     assert summary == (
-        "crashes: 2 new, 0 changed, 0 known already; 1 runs and 1 inputs of the corpus came along"
+        "crashes: 2 new, 0 changed, 0 already known; also imported 1 runs and 1 corpus inputs"
     )
     assert content(home) == content(other)
     again = ran(capsys, "import", source)
-    assert again == (0, "crashes: 0 new, 0 changed, 2 known already\n", "")
+    assert again == (0, "crashes: 0 new, 0 changed, 2 already known\n", "")
     assert content(home) == content(other)
     assert not list(home.root.glob(".import-*"))
 
@@ -114,7 +114,7 @@ def test_lines_are_those_of_list(
     again, added = stored(other, b"1", "first", "run-2"), stored(other, b"three", "third")
     _, out, _ = ran(capsys, "import", other.root)
     assert [line.split()[0] for line in out.splitlines()] == [added.id, again.id, "crashes:"]
-    assert out.endswith("crashes: 1 new, 1 changed, 1 known already\n")
+    assert out.endswith("crashes: 1 new, 1 changed, 1 already known\n")
 
 
 def test_one_crash_folder_also_under_another_name(
@@ -140,7 +140,7 @@ def test_no_deeper_than_an_artifact_needs(
     shutil.copy(two, tmp_path / "outer")
     code, out, err = ran(capsys, "import", zipped(tmp_path / "outer", tmp_path / "three.zip"))
     assert code == 2
-    assert "three.zip:two.zip:fuzz.tar.gz: packed too deep: unpack it first" in err
+    assert "three.zip:two.zip:fuzz.tar.gz: archives are nested too deeply: unpack it first" in err
     assert out.startswith("crashes: 0 new")
 
 
@@ -177,13 +177,16 @@ def test_an_export_is_read_back(
 BAD_EXPORTS = {
     "cut off": ('{"format": 1, "crashes": [', "JSONDecodeError"),
     "deep": ('{"crashes":' + "[" * 100_000, "nested too deeply"),
-    "other form": ('{"format": 2, "crashes": []}', "a form that this version does not know"),
+    "other form": (
+        '{"format": 2, "crashes": []}',
+        "a format that this version of fuzzfarm cannot read",
+    ),
     "no crash": ('{"format": 1, "crashes": [3]}', "crash 1: TypeError"),
     "empty": ('{"format": 1, "crashes": [{}]}', "crash 1: it lacks 'input'"),
     "not base64": ('{"format": 1, "crashes": [{"input": "*"}]}', "crash 1: Error"),
     "odd id": (
         '{"format": 1, "crashes": [{"input": "", "trace": "", "id": "../x"}]}',
-        "its id is none",
+        "the crash ID is invalid",
     ),
     "no facts": (
         '{"format": 1, "crashes": [{"input": "", "trace": "", "id": "crash-0123456789ab"}]}',
@@ -222,7 +225,7 @@ def test_what_is_broken_is_named_and_the_rest_comes(
     assert out.endswith("; 2 could not be imported\n")
     lines = err.splitlines()
     assert lines[0].startswith(f"triage: {other.crash(first.id)}: JSONDecodeError")
-    assert lines[1] == f"triage: {wrong}: its content does not fit its name"
+    assert lines[1] == f"triage: {wrong}: its content does not match the sha256 in its name"
     assert content(other) == before
 
 
@@ -270,7 +273,7 @@ def test_ones_own_home_is_known(home: Home, capsys: pytest.CaptureFixture[str]) 
     stored(home)
     before = content(home)
     code, out, err = ran(capsys, "import", home.root)
-    assert (code, out, err) == (0, "crashes: 0 new, 0 changed, 1 known already\n", "")
+    assert (code, out, err) == (0, "crashes: 0 new, 0 changed, 1 already known\n", "")
     assert content(home) == before
 
 
@@ -282,7 +285,7 @@ def test_an_empty_home_is_no_mistake(
     (tmp_path / "nothing").mkdir()
     code, _, err = ran(capsys, "import", tmp_path / "nothing")
     assert code == 2
-    assert "nothing to import is in it" in err
+    assert "nothing to import: it contains no" in err
 
 
 def test_a_journal_that_grew_is_replaced(
@@ -300,7 +303,7 @@ def test_a_journal_that_grew_is_replaced(
     theirs.write_bytes(b"x" * 999)
     code, _, err = ran(capsys, "import", other.root)
     assert code == 2
-    assert f"it is another journal of run {RUN}" in err
+    assert f"differs from the stored event log of run {RUN}" in err
     assert ours.read_bytes() == whole
 
 
@@ -331,7 +334,7 @@ def test_many_lines_are_cut_short(
     assert code == 2
     lines = err.splitlines()
     assert len(lines) == 21
-    assert lines[-1] == "triage: and 980 more like these"
+    assert lines[-1] == "triage: and 980 more items that could not be imported"
     assert all(len(line) < 400 for line in lines)
 
 
@@ -353,9 +356,9 @@ def test_what_killed_imports_left_is_removed(
     ("args", "told"),
     [
         (["nowhere"], "nowhere cannot be read: No such file or directory"),
-        (["."], "nothing to import is in it"),
-        (["note.txt"], "no home, archive, export or crash file by its looks"),
-        (["note.txt", "--max-mib", "0"], "--max-mib 0: give a number from 1 up"),
+        (["."], "nothing to import: it contains no"),
+        (["note.txt"], "not recognized as a state directory, archive, export or crash file"),
+        (["note.txt", "--max-mib", "0"], "--max-mib 0: give a number of at least 1"),
         (["note.txt", "--on", "canry"], "unknown target 'canry': did you mean canary?"),
         (["note.txt", "--on", "resp:*"], "--on resp:* means resp:"),
         (["note.txt", "--on", "resp:parse@"], "malformed selection"),

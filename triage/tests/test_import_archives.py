@@ -179,13 +179,16 @@ ONE_REFUSED: dict[str, tuple[bytes, str]] = {
     "encrypted": (encrypted(), "encrypted"),
     "two names": (renamed_inside(), "BadZipFile"),
     "checksum": (broken_checksum(), "Bad CRC"),
-    "case": (zipped((OTHER, b"good"), (OTHER.upper().replace("INPUT", "input"), b"")), "two of"),
+    "case": (
+        zipped((OTHER, b"good"), (OTHER.upper().replace("INPUT", "input"), b"")),
+        "two entries",
+    ),
     "tar link": (tarred(special(tarfile.SYMTYPE), (OTHER, b"good")), "a link"),
     "tar hard link": (tarred(special(tarfile.LNKTYPE, link=OTHER), (OTHER, b"good")), "a link"),
     "tar pipe": (tarred(special(tarfile.FIFOTYPE), (OTHER, b"good")), "a device"),
     "tar device": (tarred(special(tarfile.CHRTYPE), (OTHER, b"good")), "a device"),
     "tar holes": (sparse(), "a sparse file"),
-    "tar twice": (tarred((OTHER, b"good"), (OTHER, b"evil")), "two of this name"),
+    "tar twice": (tarred((OTHER, b"good"), (OTHER, b"evil")), "two entries with this name"),
 }
 
 
@@ -204,14 +207,14 @@ def test_a_name_twice_in_a_zip(take: Callable[..., Taken]) -> None:
     """The first counts, as some programs have it; the others say the last, so it is told."""
     taken = take(zipped((NAME, b"first"), (NAME, b"second")))
     assert taken.files == {NAME: b"first"}
-    assert taken.refused == [f"archive:{NAME}: there are two of this name"]
+    assert taken.refused == [f"archive:{NAME}: the archive has two entries with this name"]
 
 
 def test_rare_packings_in_zips_are_refused(take: Callable[..., Taken]) -> None:
     """No artifact of CI has them, and their unpackers can be made to take any memory."""
     for method in (zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA):
         (line,) = take(zipped((NAME, b"x"), method=method)).refused
-        assert f"packed by method {method}" in line
+        assert f"unsupported zip method {method}" in line
 
 
 def peak_mib() -> int:
@@ -253,7 +256,9 @@ def test_all_files_have_a_cap(take: Callable[..., Taken]) -> None:
         taken = take(pack(*files), total_bytes=4 << 20)
         assert 3 <= len(taken.files) <= 4
         (line,) = taken.refused
-        assert line.startswith("archive: unpacked it has more than 4 MiB: the rest is not read")
+        assert line.startswith(
+            "archive: the unpacked size is more than 4 MiB: the rest is not read"
+        )
         assert "--max-mib" in line
     taken = take(gzip.compress(tarred(("passed", bytes(8 << 20)))), total_bytes=4 << 20)
     assert "more than 4 MiB" in taken.refused[0]

@@ -90,7 +90,7 @@ def test_what_atheris_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFix
     assert names == ["crash", "timeout", "oom"]
     code, out, err = ran(capsys, "import", tmp_path / "night", "--on", "canary")
     assert (code, err) == (0, ""), err
-    assert out.endswith("crashes: 3 new, 0 changed, 0 known already\n")
+    assert out.endswith("crashes: 3 new, 0 changed, 0 already known\n")
     found = kinds(home)
     assert set(found) == {"exception", "hang", "memory"}
     for crash in found.values():
@@ -99,7 +99,7 @@ def test_what_atheris_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFix
         assert crash.example.selection.startswith("canary:sing@reference")
     before = content(home)
     code, out, _ = ran(capsys, "import", tmp_path / "night", "--on", "canary")
-    assert (code, out) == (0, "crashes: 0 new, 0 changed, 3 known already\n")
+    assert (code, out) == (0, "crashes: 0 new, 0 changed, 3 already known\n")
     assert content(home) == before
     assert not list(home.root.glob(".import-*"))
 
@@ -175,7 +175,7 @@ def test_without_a_selection(
     afl(tmp_path / "out dir")
     code, _, err = ran(capsys, "import", tmp_path / "out dir")
     assert code == 2
-    assert "say what to run 5 raw crash files on" in err
+    assert "5 raw crash files need --on to select a check" in err
     assert f"triage import '{tmp_path}/out dir' --on resp:parse" in err
     assert err.count("\n") == 1
     assert not list(crashes(home))

@@ -170,5 +170,5 @@ def test_what_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
 
 def test_an_input_that_is_too_large_is_refused(home: pathlib.Path) -> None:
     """In one line."""
-    with pytest.raises(FarmError, match="at most 4194304 can be reduced"):
+    with pytest.raises(FarmError, match="at most 4194304 can be minimized"):
         minimized(job_of("never:read", home), bytes(5 << 20))

@@ -125,7 +125,7 @@ def test_time_is_kept_and_the_next_call_goes_on(
     limit(len(NOISE))
     code, out, _ = ran(capsys, crash.id, "--seconds", "2")
     assert code == 0
-    assert "stopped by its time limit: run it again to go on" in out
+    assert "stopped at the time limit: run the command again to continue" in out
     first = crashes.load(home, crash.id)
     assert first.example.original_bytes is None
     assert first.state == "confirmed"
@@ -170,7 +170,7 @@ def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> Non
     assert process.returncode == exit_status.INTERRUPTED, err
     assert len(unfinished.read_bytes()) < len(NOISE)
     assert "Traceback" not in err
-    assert out == "" or "interrupted: run it again to go on" in out
+    assert out == "" or "interrupted: run the command again to continue" in out
 
 
 def test_a_crash_that_does_not_fail_any_more_is_noted(
@@ -214,7 +214,7 @@ def test_a_part_that_was_split_off_stays_a_part(
     [
         (["--seconds", "0"], "--seconds 0: give a number above 0"),
         (["--seconds", "nan"], "--seconds nan: give a number above 0"),
-        (["--parallel", "0"], "--jobs 0: give a number from 1 up"),
+        (["--parallel", "0"], "--jobs 0: give a number of at least 1"),
         ([], "no crash 'crash-12' in "),
     ],
 )

@@ -18,7 +18,7 @@ def doubt(failure: Failure, text: str) -> str:
     link = origin(whole, sieve)
     calls = sieve.names(link.frames)
     if link.kind == "death" and not calls:
-        return "there is no stack of the thread that died"
+        return "the stack of the crashed thread is missing"
     if link.kind != "exception" or not calls:
         return ""
     last = text.rpartition("(most recent call last)")[2]

@@ -44,7 +44,7 @@ def reduce_by(
     `Search`. Raise ValueError if `shows(data)` is false.
     """
     if not shows(data):
-        raise ValueError("what is to be made smaller does not fail")
+        raise ValueError("the input to minimize does not fail")
     search = Search(_Timed(shows, time.monotonic() + seconds), data, order=order)
     try:
         before = b""

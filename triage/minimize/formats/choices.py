@@ -72,7 +72,7 @@ def minimize_choices(
     """
     choices = choices_from_bytes(seed) if isinstance(seed, bytes) else tuple(seed)
     if choices is None:
-        raise ValueError("the bytes of the seed are no choices")
+        raise ValueError("the bytes of the seed are not valid choices")
     search = _Search(strategy, interesting, time.monotonic() + seconds)
     search.run(choices)
     for _ in range(rounds - 1):

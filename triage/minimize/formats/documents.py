@@ -109,7 +109,7 @@ JSON = Json()
 
 def _only(inside: tuple[Any, ...]) -> Any:
     if len(inside) != 1:
-        raise ValueError("it holds one value")
+        raise ValueError("this node holds exactly one value")
     return inside[0]
 
 

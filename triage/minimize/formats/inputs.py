@@ -30,7 +30,7 @@ class Rows:
     def dumps(self, shape: Inputs) -> bytes:
         """Return the stored form of the sequence; raise ValueError if it is empty."""
         if not shape:
-            raise ValueError("a row has inputs")
+            raise ValueError("an input sequence must not be empty")
         return input_sequences.joined(shape)
 
     def order(self, case: bytes) -> Any:
@@ -58,7 +58,7 @@ class _One:
 
     def parse(self, case: Inputs) -> bytes:
         if len(case) != len(self.row):
-            raise ValueError("another row")
+            raise ValueError("the number of inputs has changed")
         return case[self.at]
 
     def dumps(self, shape: bytes) -> Inputs:

@@ -1,0 +1,117 @@
+"""Explains a crash for a report: what was sent, what was expected, what happened, and where."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.triage.export.entry import Entry, path_of
+from fuzzfarm.triage.text import literal, safe
+
+MAX_LINES = 12
+"""The most lines that a report shows of the notes, and of the failure's message."""
+MAX_LINE = 450
+"""The most characters of one line. A note or an expected value of a violation fits in full."""
+
+_TRACEBACK = "Traceback (most recent call last):"
+_EVENTS = {
+    "exception": "the check failed with an exception",
+    "death": "the process crashed or exited",
+    "hang": "one input exceeded the time limit",
+    "memory": "one input exceeded the memory limit",
+    "leak": "resource use grows with the number of executions",
+}
+
+
+def verdict(crash: Crash) -> str:
+    """Return what the crash means for the package. Only an exception or a crash proves a bug."""
+    name = crash.package if crash.versions else ""
+    if crash.kind == "oracle":
+        subject = name or "the subject"
+        return f"a disagreement between {subject} and the check's oracle; either may be wrong"
+    event = _EVENTS.get(crash.kind, "the check failed")
+    if not name:
+        return event
+    return f"{'a bug of' if crash.kind in ('exception', 'death') else 'found in'} {name}: {event}"
+
+
+def explanation(entry: Entry, root: pathlib.Path, *, with_input: bool = True) -> list[str]:
+    """Return the lines that explain a crash, masked and with control characters escaped.
+
+    Source paths are relative to `root` where possible. Without `with_input`, the lines that show
+    what was sent are left out.
+    """
+    crash = entry.crash
+    lines = [
+        f"finding: {verdict(crash)}",
+        *([f"the check requires: {entry.promise}"] if entry.promise else []),
+        *(_sent(crash) if with_input else ()),
+        *_observed(crash.example.failure),
+        *_location(entry, root),
+    ]
+    # Masking comes first, because a secret that is cut or escaped would not be recognized.
+    return [_cut(safe(line)) for line in mask("\n".join(lines)).split("\n")]
+
+
+def stack(failure: Failure) -> str:
+    """Return the printed traceback, or else a list of the known frames. It is never empty.
+
+    Notes and a test case that precede the traceback are left out if `explanation` shows them all.
+    """
+    sent, rest = _split(failure)
+    is_shown = len(sent) <= MAX_LINES and all(len(line) <= MAX_LINE for line in sent)
+    text = rest if is_shown else failure.text
+    if text.strip():
+        return text.strip("\n").rstrip()
+    frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
+    return "\n".join(frames) or "(none: the process ended without printing a stack)"
+
+
+def _split(failure: Failure) -> tuple[list[str], str]:
+    """Return the notes or the Hypothesis test case that begin a failure's text, and the rest."""
+    lines, rest = notes.split(failure.text)
+    if lines or failure.kind == "death":  # before the stack of a death, there may be any log
+        return lines, rest
+    head, _, rest = failure.text.partition("\n\n")
+    if head and _TRACEBACK not in head and rest.partition("\n")[0].endswith(_TRACEBACK):
+        steps = [f"  {line}" for line in head.split("\n") if not line.startswith("# at ")]
+        return ["test case:", *steps], rest
+    return [], failure.text
+
+
+def _sent(crash: Crash) -> Sequence[str]:
+    """Return the last notes or steps of the test case; without either, the input itself."""
+    lines = _split(crash.example.failure)[0]
+    if len(lines) > MAX_LINES:
+        return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]
+    return lines or [f"input: {literal(crash.example.shown)}"]
+
+
+def _observed(failure: Failure) -> Iterator[str]:
+    """Yield the failure's message. A violation's ends with the expected and the actual value."""
+    message = mask(failure.message).strip()
+    if failure.kind == "oracle":
+        text = f"violation: {message or failure.about}"
+    else:
+        text = f"observed: {': '.join(filter(None, (failure.type, message))) or failure.kind}"
+    first, *rest = text.split("\n")
+    if len(rest) > MAX_LINES:
+        rest = [*rest[: MAX_LINES - 2], f"  … {len(rest) - MAX_LINES} more lines", *rest[-2:]]
+    yield first
+    yield from (f"  {line.removeprefix('  ')}" for line in rest)
+
+
+def _location(entry: Entry, root: pathlib.Path) -> Iterator[str]:
+    if frame := entry.where:
+        line = f":{frame.line}" if frame.line > 0 else ""
+        yield f"where: {path_of(frame, root)}{line} in {frame.function}"
+        if source := frame.source or frame.statement:
+            yield f"  {source}"
+
+
+def _cut(line: str) -> str:
+    return line if len(line) <= MAX_LINE else f"{line[: MAX_LINE - 1]}…"
