@@ -118,8 +118,8 @@ def lines(explanation: Explanation) -> Iterator[str]:
         yield ""
         yield f"{label}  {safe(side.name)}"
         yield f"  {line_of(side.failure, side.own)}"
-        told = list(_errors(side))
-        for link, why in told if len(told) > 1 else ():
+        details = list(_errors(side))
+        for link, why in details if len(details) > 1 else ():
             yield f"  {safe(link.type)}: {why}"
         steps = _steps(side)
         if len(steps) > MAX_STEPS:
@@ -131,8 +131,8 @@ def lines(explanation: Explanation) -> Iterator[str]:
 def _shown(step: Step) -> str:
     frame = step.frame
     where = f"{frame.file.rpartition('/')[2] or frame.module}:{frame.line}"
-    told = f" ({step.dropped})" if step.dropped else f": {frame.statement}"
-    return safe(f"{where} in {qualified_place(frame)}{told}".removesuffix(": "))
+    details = f" ({step.dropped})" if step.dropped else f": {frame.statement}"
+    return safe(f"{where} in {qualified_place(frame)}{details}".removesuffix(": "))
 
 
 def _call(frame: Frame) -> dict[str, Any]:

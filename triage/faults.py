@@ -125,8 +125,10 @@ def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -
     )
     if result is None or result.failure is None:
         return crash.example
-    told = title(result.failure, crash.example.own)
-    return dataclasses.replace(crash.example, data=result.data, failure=result.failure, title=told)
+    new_title = title(result.failure, crash.example.own)
+    return dataclasses.replace(
+        crash.example, data=result.data, failure=result.failure, title=new_title
+    )
 
 
 def in_rounds(minimize: Callable[[bytes], Result], data: bytes) -> Result | None:
@@ -164,14 +166,14 @@ def _first_crash(
     )
     began_s = time.monotonic()
     crash, seconds, executions = None, 0.0, 0
-    for said in Supervisor(home, Places(home, jobs, options), options, stop).events():
-        match said.event:
+    for emitted in Supervisor(home, Places(home, jobs, options), options, stop).events():
+        match emitted.event:
             case JobFinished(executions=done):
                 executions += done
             case JobRefused(message=message):
                 raise FarmError(message)
-            case CrashFound() if crash is None and said.event.failed_again:
-                crash, seconds = said.event, time.monotonic() - began_s
+            case CrashFound() if crash is None and emitted.event.failed_again:
+                crash, seconds = emitted.event, time.monotonic() - began_s
                 stop.requested = True
     return crash, seconds or time.monotonic() - began_s, executions
 

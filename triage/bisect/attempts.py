@@ -47,7 +47,7 @@ def attempt(home: Home, crash: Crash, selected: Selected, environment: Environme
     job = Job(selected, environment, crash.example.requirements, home=home.root)
     try:
         with replaying(home, job) as replays:
-            return _judged(crash, job, replays)
+            return _verdict_of(crash, job, replays)
     except FarmError as error:  # for example, the adapter imports a module that this version lacks
         return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
 
@@ -61,7 +61,7 @@ def tries_of(failed: int, tries: int) -> int:
     return min(MAX_TRIES, math.ceil(math.log(MISSED) / math.log(1 - failed / tries)))
 
 
-def _judged(crash: Crash, job: Job, replays: Replayer) -> Attempt:
+def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
     other: Outcome | None = None
     for _ in range(tries_of(crash.example.failed, crash.example.tries)):
         outcome = replays.run(crash.data)
@@ -72,15 +72,15 @@ def _judged(crash: Crash, job: Job, replays: Replayer) -> Attempt:
         other = outcome
     if other is None or other.failure is None:
         return Attempt(Verdict.GOOD)
-    said = title(masked(other.failure, crash.scope), job.selected.subject.instrument)
+    summary = title(masked(other.failure, crash.scope), job.selected.subject.instrument)
     for seed in _seeds(job):
         if replays.run(seed).fingerprint == other.fingerprint:
             return Attempt(
-                Verdict.SKIP, f"incompatible with the target, because seeds fail too: {said}"
+                Verdict.SKIP, f"incompatible with the target, because seeds fail too: {summary}"
             )
     if _is_alike(crash.example.failure, masked(other.failure, crash.scope)):
-        return Attempt(Verdict.BAD, f"fails at another source location: {said}")
-    return Attempt(Verdict.GOOD, f"fails with a different crash: {said}")
+        return Attempt(Verdict.BAD, f"fails at another source location: {summary}")
+    return Attempt(Verdict.GOOD, f"fails with a different crash: {summary}")
 
 
 def _is_known(crash: Crash, outcome: Outcome) -> bool:

@@ -49,9 +49,9 @@ def _listed(package: str) -> set[str]:
             f"uv is configured without a package index, so no versions of {package} are known: "
             "unset UV_NO_INDEX, or search revisions of a checkout with --git PATH"
         )
-    said = _Said()
+    output = _LastWarning()
     logger = logging.getLogger("unearth")
-    logger.addHandler(said)
+    logger.addHandler(output)
     propagate, logger.propagate = logger.propagate, False
     try:
         found = _searched(package, [indexes.with_login(url, environ) for url in addresses], links)
@@ -61,10 +61,10 @@ def _listed(package: str) -> set[str]:
             "try again, or check uv's package index settings"
         ) from error
     finally:
-        logger.removeHandler(said)
+        logger.removeHandler(output)
         logger.propagate = propagate
     if not found:
-        reason = f" ({_redacted(said.last)})" if said.last else ""
+        reason = f" ({_redacted(output.last)})" if output.last else ""
         raise MissingError(
             f"no released versions of {package} are known{reason}: check that it is on the "
             "package index that uv uses, or search a checkout with --git PATH"
@@ -102,11 +102,11 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
         if found and not in_all:
             break
         if refused and not items:
-            raise MissingError(_closed(address, refused[-1]))
+            raise MissingError(_login_error(address, refused[-1]))
     return found
 
 
-def _closed(address: str, status: int) -> str:
+def _login_error(address: str, status: int) -> str:
     """Return the error message for an index that rejects the login or requires one."""
     return (
         f"the package index {_redacted(address)} requires a login, or rejects the configured one "
@@ -115,7 +115,7 @@ def _closed(address: str, status: int) -> str:
     )
 
 
-class _Said(logging.Handler):
+class _LastWarning(logging.Handler):
     """A log handler that keeps the last warning, which explains why no version was found."""
 
     last = ""
@@ -139,8 +139,8 @@ def _configured(environ: dict[str, str]) -> str:
         check=False,
     )
     if done.returncode != 0:
-        said = _redacted(done.stderr.strip().replace("\n", ": "))
-        raise MissingError(f"uv could not list its package indexes: {said}: correct its settings")
+        output = _redacted(done.stderr.strip().replace("\n", ": "))
+        raise MissingError(f"uv could not list its package indexes: {output}: correct its settings")
     return done.stdout
 
 
@@ -156,13 +156,13 @@ def sources(lines: str) -> tuple[list[str], list[str]]:
         if option in ("--index-url", "--extra-index-url"):
             found.append(value.strip())
         elif option in ("--find-links", "-f"):
-            links += [_place(item) for item in shlex.split(value)]
+            links += [_as_url(item) for item in shlex.split(value)]
     if os.environ.get("UV_NO_INDEX", "").lower() in ("1", "true", "yes", "on"):
         found.clear()
     return found, links
 
 
-def _place(text: str) -> str:
+def _as_url(text: str) -> str:
     return text if "://" in text else pathlib.Path(text).expanduser().absolute().as_uri()
 
 

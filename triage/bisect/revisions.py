@@ -105,15 +105,15 @@ class Export:
 
         The folder is a git worktree, because some builds ask git for the version.
         """
-        place = self._folder / commit
+        folder = self._folder / commit
         try:
-            _git(self._clone, "worktree", "add", "--quiet", "--detach", str(place), commit)
-            source = place / self._below
+            _git(self._clone, "worktree", "add", "--quiet", "--detach", str(folder), commit)
+            source = folder / self._below
             if not source.is_dir():
                 raise MissingError(f"the folder {self._below} does not exist in this revision")
             yield source
         finally:
-            shutil.rmtree(place, ignore_errors=True)
+            shutil.rmtree(folder, ignore_errors=True)
             _git(self._clone, "worktree", "prune", fails=True)
 
 
@@ -141,6 +141,8 @@ def _git(folder: pathlib.Path, *arguments: str, fails: bool = False, what: str =
     except subprocess.TimeoutExpired:
         raise FarmError(f"git {arguments[0]} took more than {GIT_TIMEOUT_S:.0f} s") from None
     if done.returncode != 0 and not fails:
-        said = (done.stderr.strip().splitlines() or ["no reason given"])[0]
-        raise FarmError(f"{what}: {said.removeprefix('fatal: ')}: name a git checkout with commits")
+        reason = (done.stderr.strip().splitlines() or ["no reason given"])[0]
+        raise FarmError(
+            f"{what}: {reason.removeprefix('fatal: ')}: name a git checkout with commits"
+        )
     return done.stdout.strip() if done.returncode == 0 else ""

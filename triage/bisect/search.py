@@ -151,7 +151,7 @@ class _Lane:
         return count
 
 
-def _spread(places: list[int], number: int) -> int:
+def _spread(positions: list[int], number: int) -> int:
     """Return the element at the `number`-th fraction of 1/2, 1/4, 3/4, 1/8 and so on.
 
     Tries are spread like this because untestable versions come in clusters.
@@ -161,7 +161,7 @@ def _spread(places: list[int], number: int) -> int:
         fraction += weight * (number & 1)
         number >>= 1
         weight /= 2
-    return places[int(fraction * len(places))]
+    return positions[int(fraction * len(positions))]
 
 
 def hunt(count: int, start: int, tries: Sequence[Try]) -> int | None:
@@ -180,8 +180,8 @@ def hunt(count: int, start: int, tries: Sequence[Try]) -> int | None:
         return 0
     if len(tried) > 3 * count.bit_length():
         return None
-    places = sorted(tried | {start})
-    gaps = [(b - a, -a) for a, b in itertools.pairwise(places) if b - a > 1]
+    positions = sorted(tried | {start})
+    gaps = [(b - a, -a) for a, b in itertools.pairwise(positions) if b - a > 1]
     if not gaps:
         return None
     width, before = max(gaps)

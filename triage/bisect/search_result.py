@@ -29,7 +29,7 @@ class Answer:
 
     def line(self) -> str:
         """Return the summary, such as `first bad 3.0.0 (last good 2.4.0); not fixed in 3.2.0`."""
-        return f"{self._came()}; {self._went()}"
+        return f"{self._introduced()}; {self._fixed()}"
 
     def lines(self) -> Iterator[str]:
         """Yield lines that list the tried versions and the notes about them."""
@@ -48,10 +48,10 @@ class Answer:
         for at, note in notes:
             alike = note.replace(self.course.names[at], "")
             groups.setdefault(f"{seen[at].verdict} {alike}", []).append(at)
-        for places in list(groups.values())[-REASONS:]:
-            last = seen[places[-1]]
+        for positions in list(groups.values())[-REASONS:]:
+            last = seen[positions[-1]]
             skip = "skipped " if last.verdict is Verdict.SKIP else ""
-            yield f"{skip}{self._range(places)}: {shortened(last.note)}"
+            yield f"{skip}{self._range(positions)}: {shortened(last.note)}"
 
     def fact(self, time_s: float) -> Bisection:
         """Return the record that is stored with the crash.
@@ -89,7 +89,7 @@ class Answer:
             ],
         }
 
-    def _came(self) -> str:
+    def _introduced(self) -> str:
         edge = self.course.older
         bad = self._name(edge.bad)
         if edge.good is None:
@@ -103,7 +103,7 @@ class Answer:
             return f"first bad after {good}, at {bad} at the latest"
         return f"first bad is one of {self._range([*edge.between, edge.bad])} (last good {good})"
 
-    def _went(self) -> str:
+    def _fixed(self) -> str:
         edge = self.course.newer
         bad = self._name(edge.bad)
         if edge.good is None:
@@ -125,12 +125,12 @@ class Answer:
         tried = any(at in self.course.seen for at in edge.between)
         return f"{which} versions {'cannot be' if tried else 'were not'} tested"
 
-    def _range(self, places: list[int]) -> str:
-        places = sorted(places)
-        if len(places) <= LISTED:
-            return ", ".join(self._name(at) for at in places)
-        ends = f"from {self._name(places[0])} to {self._name(places[-1])}"
-        return f"{len(places)} {self.noun} {ends}"
+    def _range(self, positions: list[int]) -> str:
+        positions = sorted(positions)
+        if len(positions) <= LISTED:
+            return ", ".join(self._name(at) for at in positions)
+        ends = f"from {self._name(positions[0])} to {self._name(positions[-1])}"
+        return f"{len(positions)} {self.noun} {ends}"
 
     def _name(self, at: int) -> str:
         return self.written(self.course.names[at])

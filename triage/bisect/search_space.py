@@ -56,28 +56,28 @@ class Ground:
     written: Callable[[str], str] = str
     opened: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
 
-    def search(self, deadline_s: float, say: Callable[[str], None]) -> Course:
+    def search(self, deadline_s: float, report: Callable[[str], None]) -> Course:
         """Search until the monotonic time `deadline_s`, and report each version's verdict."""
         known = self.ledger.read()
 
         def look(name: str) -> Attempt:
             if name in known:
-                _say(say, self.written(name), known[name], "known")
+                _report_verdict(report, self.written(name), known[name], "known")
                 return known[name]
             began_s = time.monotonic()
             if began_s >= deadline_s:
                 raise OutOfTime
             seen = self.look(name, deadline_s)
             self.ledger.write(name, seen)
-            _say(say, self.written(name), seen, f"{time.monotonic() - began_s:.1f} s")
+            _report_verdict(report, self.written(name), seen, f"{time.monotonic() - began_s:.1f} s")
             return seen
 
         with self.opened():
             return follow(self.names, self.bad, self.good, look)
 
 
-def _say(say: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
-    say(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
+def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
+    report(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
 
 
 def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Ground:

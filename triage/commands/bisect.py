@@ -26,7 +26,7 @@ from fuzzfarm.triage.text import safe
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Asked:
+class _Options:
     """The options of the command."""
 
     git: pathlib.Path | None
@@ -77,7 +77,7 @@ def command(crash_id: str, **options: Any) -> int:
 
     Exits with code 1 if the time limit stops the search. Run the command again to continue it.
     """
-    asked = _Asked(**options)
+    asked = _Options(**options)
     if not asked.seconds > 0:
         raise FarmError(f"--seconds {asked.seconds:g}: give a number above 0")
     store = open_home(asked.home or default_root())
@@ -100,11 +100,11 @@ def command(crash_id: str, **options: Any) -> int:
                 known, bisections={**known.bisections, ground.over: fact}
             ),
         )
-    _tell(crash, ground, answer, asked, now_s)
+    _print_result(crash, ground, answer, asked, now_s)
     return 0 if course.finished else 1
 
 
-def _answer(crash: Crash, ground: Ground, course: Course, asked: _Asked) -> Answer:
+def _answer(crash: Crash, ground: Ground, course: Course, asked: _Options) -> Answer:
     """Return the result; raise FarmError if no version is bad, or if `--good` is bad."""
     if course.start is None:
         raise FarmError(_not_bad(crash, ground, course))
@@ -141,7 +141,9 @@ def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
     )
 
 
-def _tell(crash: Crash, ground: Ground, answer: Answer, asked: _Asked, now_s: float) -> None:
+def _print_result(
+    crash: Crash, ground: Ground, answer: Answer, asked: _Options, now_s: float
+) -> None:
     if asked.as_json:
         record = {"crash": crash.id, "over": ground.over, **answer.record(now_s)}
         click.echo(json.dumps(record, indent=1))

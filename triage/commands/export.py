@@ -74,9 +74,9 @@ def command(
             shown, left = sarif.alerts(entries(chosen, registry), bool(crash_ids), states)
             text = sarif.document(shown, _repository(), home)
             if left:
-                said = ", ".join(f"{count} {why}" for why, count in sorted(left.items()))
+                counts = ", ".join(f"{count} {why}" for why, count in sorted(left.items()))
                 click.echo(
-                    f"omitted because GitHub would show them as open alerts: {said}", err=True
+                    f"omitted because GitHub would show them as open alerts: {counts}", err=True
                 )
         case "junit":
             text = junit.document(entries(chosen, registry), home)

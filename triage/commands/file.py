@@ -155,7 +155,7 @@ def command(**given: Any) -> int:
         click.echo(
             "no token in GITHUB_TOKEN or GH_TOKEN, so existing issues were not checked", err=True
         )
-    show, at_end = _Shown(request, hide), False
+    show, at_end = _Output(request, hide), False
     try:
         for done in _results(request, (home, registry, candidates), token, hide):
             show.add(done)
@@ -178,7 +178,7 @@ def _results(
     home, registry, candidates = known
     rules = Rules(time.time(), request.cap, request.close_after)
     if not token:
-        unseen = [_noted(one, request.repo) for one in _judged(candidates, registry, False)]
+        unseen = [_noted(one, request.repo) for one in _with_privacy(candidates, registry, False)]
         yield from map(describe, plan(unseen, View(request.repo), rules))
         return
     # Importing the GitHub client takes half a second, which other subcommands must not pay.
@@ -193,21 +193,21 @@ def _results(
     access = Access(request.api, token, timeout_s, request.pace)
     tracker = Tracker(access, request.repo, patience)
 
-    told = _teller(registry)
+    details = _details_of(registry)
 
     def filing() -> tuple[Filing, list[Candidate]]:
         name, private = tracker.open()
-        judged = _judged(candidates, registry, private and request.private_ok)
+        marked = _with_privacy(candidates, registry, private and request.private_ok)
         view = View(name, login=tracker.login())
-        return Filing(tracker, home, rules, told, hide, view), list(judged)
+        return Filing(tracker, home, rules, details, hide, view), list(marked)
 
     if not request.yes:
-        work, judged = filing()
-        yield from map(describe, work.planned(judged))
+        work, marked = filing()
+        yield from map(describe, work.planned(marked))
         return
     with alone(f"{request.api} {request.repo}".casefold(), patience.left_s):
-        work, judged = filing()
-        yield from work.done(work.planned(judged))
+        work, marked = filing()
+        yield from work.done(work.planned(marked))
 
 
 def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Candidate]:
@@ -245,12 +245,12 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
             yield Candidate(crash)
 
 
-def _judged(
-    candidates: list[Candidate], registry: Registry, all_may_be_told: bool
+def _with_privacy(
+    candidates: list[Candidate], registry: Registry, allow_sensitive: bool
 ) -> Iterator[Candidate]:
     """Yield the candidates, with `private` set on those that must not be disclosed."""
     for candidate in candidates:
-        reason = "" if all_may_be_told else sensitive.reason(candidate.crash, registry)
+        reason = "" if allow_sensitive else sensitive.reason(candidate.crash, registry)
         yield dataclasses.replace(candidate, private=reason)
 
 
@@ -262,7 +262,7 @@ def _noted(candidate: Candidate, repo: str) -> Candidate:
     return candidate
 
 
-def _teller(registry: Registry) -> Callable[[Crash], Told]:
+def _details_of(registry: Registry) -> Callable[[Crash], Told]:
     """Return a function that collects a crash's check summaries and its stand-alone test.
 
     All its calls share one cache of parsed source code.
@@ -271,7 +271,7 @@ def _teller(registry: Registry) -> Callable[[Crash], Told]:
 
     library = Library()
 
-    def told(crash: Crash) -> Told:
+    def details(crash: Crash) -> Told:
         found = registry.found.get(crash.target)
         checks = found.target.checks if found else {}
         invariants = tuple((name, checks[name].summary) for name in crash.checks if name in checks)
@@ -282,7 +282,7 @@ def _teller(registry: Registry) -> Callable[[Crash], Told]:
         except FarmError as reason:
             return Told(invariants, no_test=str(reason))
 
-    return told
+    return details
 
 
 def _token() -> str:
@@ -303,7 +303,7 @@ def _hider(token: str) -> Callable[[str], str]:
     return lambda text: text.replace(token, HIDDEN) if token else text
 
 
-class _Shown:
+class _Output:
     """The output: a line for each action or one JSON object on stdout, and a summary on stderr."""
 
     def __init__(self, request: Request, hide: Callable[[str], str]) -> None:
@@ -343,9 +343,9 @@ class _Shown:
             click.echo(self._hide(json.dumps(record, indent=1)))
         if not at_end and not counts:
             return
-        said = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
+        summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
         dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
-        click.echo(f"{dry}{said}", err=True)
+        click.echo(f"{dry}{summary}", err=True)
         later = [done.crash.id for done in self._done if done.what == "postpone"]
         if later:
             more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""

@@ -31,7 +31,7 @@ SHOWN = 20
 """The most rejected items that are printed. The rest are counted, and the JSON lists all."""
 NAMED = 8
 """The most names of passing inputs that are printed."""
-LEFT_BEHIND_S = 24 * 3600.0
+ABANDONED_AFTER_S = 24 * 3600.0
 """The age in seconds at which a scratch folder is taken to be left over from a killed import."""
 
 
@@ -88,7 +88,7 @@ def command(
     if as_json:
         click.echo(json.dumps(_record(intake.account, store), indent=1))
     else:
-        _tell(intake.account, store, home)
+        _print_result(intake.account, store, home)
     return 2 if intake.account.refused else 0
 
 
@@ -108,13 +108,13 @@ def _scratch(home: Home) -> Iterator[pathlib.Path]:
     """Yield a temporary folder in the state directory, after removing those of killed imports."""
     for left in home.root.glob(f"{SCRATCH}*"):
         with contextlib.suppress(OSError):
-            if time.time() - left.stat().st_mtime > LEFT_BEHIND_S:
+            if time.time() - left.stat().st_mtime > ABANDONED_AFTER_S:
                 shutil.rmtree(left)
     with tempfile.TemporaryDirectory(prefix=SCRATCH, dir=home.root) as name:
         yield pathlib.Path(name)
 
 
-def _tell(account: Account, store: Home, home: pathlib.Path | None) -> None:
+def _print_result(account: Account, store: Home, home: pathlib.Path | None) -> None:
     for crashes in (account.new, account.updated):
         lines = [(crash.last_s, crash.id, line(crash, home)) for crash in _read(crashes, store)]
         for *_, text in sorted(lines):

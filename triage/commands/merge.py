@@ -39,8 +39,10 @@ def command(
     if undo:
         path, _ = decide(store, found, lambda decided: _apart(decided, first))
         back = part(store, first)
-        told = f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} restored" if back else ""
-        click.echo(f"{first.id}  no longer merged{told}; updated {safe(str(path))}")
+        restored = (
+            f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} restored" if back else ""
+        )
+        click.echo(f"{first.id}  no longer merged{restored}; updated {safe(str(path))}")
         return
     several = [crashes.load(store, item) for item in others]
     for crash in several:

@@ -22,7 +22,7 @@ from fuzzfarm.triage.minimize.jobs import Options, Progress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
 from fuzzfarm.triage.text import replay_command, safe
 
-SAY_EVERY_S = 1.0
+PRINT_EVERY_S = 1.0
 
 
 @click.command("minimize")
@@ -67,7 +67,9 @@ def command(
     options = Options(seconds=seconds)
     if parallel is not None:
         options = Options(seconds=seconds, parallel=parallel)
-    done = minimize_crash(store, discover(), crash, options, _Say(len(crash.data)).progress)
+    done = minimize_crash(
+        store, discover(), crash, options, _ProgressPrinter(len(crash.data)).progress
+    )
     click.echo(json.dumps(_record(done)) if as_json else _line(done, home))
     for other in done.others:
         click.echo(f"also found while minimizing: {other}", err=True)
@@ -76,18 +78,18 @@ def command(
     return 0 if done.result.reproducible else 1
 
 
-class _Say:
+class _ProgressPrinter:
     """A progress printer for stderr: at most one line a second, and none in the first second."""
 
     def __init__(self, size: int) -> None:
         self._size = size
-        self._said_s = time.monotonic()
+        self._printed_s = time.monotonic()
 
     def progress(self, progress: Progress) -> None:
         now_s = time.monotonic()
-        if now_s - self._said_s < SAY_EVERY_S:
+        if now_s - self._printed_s < PRINT_EVERY_S:
             return
-        self._said_s = now_s
+        self._printed_s = now_s
         click.echo(
             f"{self._size} → {len(progress.data)} bytes, {progress.executions:,} executions in "
             f"{progress.seconds:.0f} s",

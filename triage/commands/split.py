@@ -55,5 +55,5 @@ def command(
         return dataclasses.replace(decided, split=tuple(dict.fromkeys((*decided.split, ruling))))
 
     path, moved = decide(store, found, part)
-    told = f"the stored example matches, so its ID is now {moved[crash.id]}; " if moved else ""
-    click.echo(f"{crash.id}  split where {where!r}; {told}updated {safe(str(path))}")
+    renamed = f"the stored example matches, so its ID is now {moved[crash.id]}; " if moved else ""
+    click.echo(f"{crash.id}  split where {where!r}; {renamed}updated {safe(str(path))}")

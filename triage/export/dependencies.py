@@ -11,7 +11,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export.module_cache import Shelf, aliased_module
 from fuzzfarm.triage.export.statements import Import, Piece
 
-_BESIDE = ("__file__", "__path__")
+_PATH_NAMES = ("__file__", "__path__")
 _FILES = ("importlib.resources", "importlib_resources", "pkg_resources")
 
 
@@ -180,7 +180,7 @@ def mentioned(piece: Piece) -> Iterator[str]:
 
 
 def _require_alone(module: str, piece: Piece) -> None:
-    reads = [name for name, _ in piece.reads if name in _BESIDE]
+    reads = [name for name, _ in piece.reads if name in _PATH_NAMES]
     reads += [name for name in mentioned(piece) if name.startswith(_FILES)]
     if reads:
         raise FarmError(

@@ -43,7 +43,7 @@ def flat(closure: Closure, reserved: frozenset[str]) -> tuple[list[Import], str]
         if read & _MODULE_NAMES or (read - bound) & names & set(dir(builtins)):
             return None
     bodies = [(module.name, _without_imports(module, closure)) for module in order]
-    parts = [f"# From {name}{_air(pieces)}{_body(pieces)}" for name, pieces in bodies if pieces]
+    parts = [f"# From {name}{_spacing(pieces)}{_body(pieces)}" for name, pieces in bodies if pieces]
     return imports, "\n\n\n".join(parts)
 
 
@@ -179,8 +179,8 @@ def _body(pieces: Sequence[Piece]) -> str:
     text = ""
     for at, piece in enumerate(pieces):
         if at:
-            air = 2 if pieces[at - 1].definition or piece.definition else int(piece.gap)
-            text += "\n" * (1 + air)
+            blank_lines = 2 if pieces[at - 1].definition or piece.definition else int(piece.gap)
+            text += "\n" * (1 + blank_lines)
         text += piece.text
     return text
 
@@ -196,10 +196,10 @@ def _source(module: Module) -> str:
     body = _body(rest)
     if not body:
         return f"{head}\n" if imports else ""
-    return f"{head}{_air(rest) if head else ''}{body}\n"
+    return f"{head}{_spacing(rest) if head else ''}{body}\n"
 
 
-def _air(pieces: Sequence[Piece]) -> str:
+def _spacing(pieces: Sequence[Piece]) -> str:
     """Return the line breaks between a heading and the first of these pieces."""
     return "\n\n\n" if pieces[0].definition else "\n\n"
 

@@ -211,14 +211,14 @@ def _properties(entry: Entry) -> dict[str, Any]:
 
 def _stacks(failure: Failure, root: pathlib.Path) -> Iterator[dict[str, Any]]:
     """Yield a stack for each chained or grouped exception, with the innermost frame first."""
-    told: list[dict[str, Any]] = []
+    yielded: list[dict[str, Any]] = []
     for link in (failure, *failure.chain, *failure.members):
         if link.frames:
             frames = [{"location": _at(frame, root)} for frame in _shown(link.frames)[::-1]]
-            said = f"{link.type}: {link.message}" if link.message else link.type
-            stack = {"message": {"text": _text(said)}, "frames": frames}
-            if stack not in told:  # the schema requires unique stacks
-                told.append(stack)
+            text = f"{link.type}: {link.message}" if link.message else link.type
+            stack = {"message": {"text": _text(text)}, "frames": frames}
+            if stack not in yielded:  # the schema requires unique stacks
+                yielded.append(stack)
                 yield stack
 
 
@@ -226,9 +226,9 @@ def _flow(failure: Failure, root: pathlib.Path) -> list[dict[str, Any]]:
     """Return the calls from the check to the failure as the steps of a SARIF code flow."""
     steps = []
     for frame in _shown(failure.frames):
-        place = _at(frame, root)
-        name = place.pop("logicalLocations")[0]["fullyQualifiedName"]
-        steps.append({"location": {**place, "message": {"text": name}}})
+        location = _at(frame, root)
+        name = location.pop("logicalLocations")[0]["fullyQualifiedName"]
+        steps.append({"location": {**location, "message": {"text": name}}})
     return steps
 
 

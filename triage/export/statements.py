@@ -94,23 +94,23 @@ def parse(name: str, source: str, package: bool) -> Module:
     future: set[str] = set()
     pieces: list[Piece] = []
     body = tree.body[1:] if ast.get_docstring(tree, clean=False) is not None else tree.body
-    home = name if package else name.rpartition(".")[0]
+    parent_package = name if package else name.rpartition(".")[0]
     for at, node in enumerate(body):
         if isinstance(node, ast.ImportFrom) and node.module == "__future__":
             future.update(item.name for item in node.names)
         elif isinstance(node, ast.Import | ast.ImportFrom):
             pieces += (
                 Piece(item.statement, frozenset({item.name}), frozenset(), item)
-                for item in _imports(node, home)
+                for item in _imports(node, parent_package)
             )
         elif not _is_idle(node):
-            says = body[at + 1] if at + 1 < len(body) else None
-            end = says if says is not None and _explains(node, says) else node
-            pieces.append(_piece(node, end, lines, home))
+            following = body[at + 1] if at + 1 < len(body) else None
+            end = following if following is not None and _explains(node, following) else node
+            pieces.append(_piece(node, end, lines, parent_package))
     return Module(name, package, tuple(pieces), frozenset(future))
 
 
-def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Piece:
+def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], parent_package: str) -> Piece:
     decorators: list[ast.expr] = getattr(node, "decorator_list", [])
     begin = first = min([node.lineno, *(item.lineno for item in decorators)]) - 1
     while begin > 0 and lines[begin - 1].startswith("#"):
@@ -121,7 +121,7 @@ def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Pi
         text=text,
         binds=bound,
         reads=scopes.reads(node),
-        inner=tuple(_inner(node, begin + 1, home)),
+        inner=tuple(_inner(node, begin + 1, parent_package)),
         named=tuple(_named(node)) if "import_module" in text else (),
         effect=_has_effect(node, decorators, bound),
         definition=isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef),
@@ -129,7 +129,7 @@ def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Pi
     )
 
 
-def _imports(node: ast.Import | ast.ImportFrom, home: str) -> Iterator[Import]:
+def _imports(node: ast.Import | ast.ImportFrom, parent_package: str) -> Iterator[Import]:
     for item in node.names:
         renamed = item.asname is not None
         if isinstance(node, ast.Import):
@@ -137,12 +137,12 @@ def _imports(node: ast.Import | ast.ImportFrom, home: str) -> Iterator[Import]:
             continue
         module = node.module or ""
         if node.level:
-            above = home.split(".")[: len(home.split(".")) - node.level + 1]
+            above = parent_package.split(".")[: len(parent_package.split(".")) - node.level + 1]
             module = ".".join([*above, *([module] if module else [])])
         yield Import(module, item.name, item.asname or item.name, renamed)
 
 
-def _inner(node: ast.stmt, first_line: int, home: str) -> Iterator[Inner]:
+def _inner(node: ast.stmt, first_line: int, parent_package: str) -> Iterator[Inner]:
     for parent in scopes.statements(node):
         for block in ("body", "orelse", "finalbody"):
             statements: object = getattr(parent, block, None)
@@ -151,7 +151,7 @@ def _inner(node: ast.stmt, first_line: int, home: str) -> Iterator[Inner]:
             for item in statements:
                 if isinstance(item, ast.Import | ast.ImportFrom):
                     yield Inner(
-                        tuple(_imports(item, home)),
+                        tuple(_imports(item, parent_package)),
                         item.lineno - first_line,
                         (item.end_lineno or item.lineno) - first_line,
                         len(statements) == 1,

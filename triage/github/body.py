@@ -65,20 +65,20 @@ def labels(crash: Crash) -> tuple[str, ...]:
     return (LABEL, f"fuzz: {crash.target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
 
 
-def issue(crash: Crash, told: Told) -> str:
+def issue(crash: Crash, extras: Told) -> str:
     """Return the body of a new issue."""
     marked = [
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
-    return _fitted(marked, report(crash, told))
+    return _fitted(marked, report(crash, extras))
 
 
-def report(crash: Crash, told: Told) -> list[str]:
+def report(crash: Crash, extras: Told) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
     example = crash.example
     return [
-        _what_failed(crash, told),
+        _what_failed(crash, extras),
         _facts(crash),
         f"### Replay\n\n{fence(_replay(crash), 'sh')}",
         *_input(crash),
@@ -87,7 +87,7 @@ def report(crash: Crash, told: Told) -> list[str]:
         f"Found by fuzzfarm as {code(crash.id)} with {code(example.selection[:MAX_FACT])}. "
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
-        *_test(told),
+        *_test(extras),
     ]
 
 
@@ -142,13 +142,13 @@ def reopened(crash: Crash, failed: Trial) -> str:
     )
 
 
-def private(crash: Crash, told: Told, reason: str) -> str:
+def private(crash: Crash, extras: Told, reason: str) -> str:
     """Return the report for a private file, without a size limit.
 
     `reason` states why the crash is not filed in public.
     """
     head = f"# {title(crash)}\n\nNot filed in public: {reason}."
-    return "\n\n".join([head, *report(crash, told)]) + "\n"
+    return "\n\n".join([head, *report(crash, extras)]) + "\n"
 
 
 def _fitted(marked: list[str], sections: list[str]) -> str:
@@ -163,12 +163,12 @@ def _fitted(marked: list[str], sections: list[str]) -> str:
         note = [f"({left} sections did not fit into an issue; see `triage show`.)"]
 
 
-def _what_failed(crash: Crash, told: Told) -> str:
+def _what_failed(crash: Crash, extras: Told) -> str:
     """Return the first section: the title, the explanation and the checks that failed."""
     lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
     checks = [
         f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
-        for name, summary in told.invariants[:MAX_LISTED]
+        for name, summary in extras.invariants[:MAX_LISTED]
     ]
     block = fence(_without_home("\n".join(lines)))
     return "\n".join([code(_cut(crash.title)), "", block, "", *checks]).rstrip()
@@ -248,10 +248,10 @@ def _stack(crash: Crash) -> str:
     return f"{text[:half]}\n… {len(text) - MAX_STACK} characters …\n{text[-half:]}"
 
 
-def _test(told: Told) -> list[str]:
-    if told.test and len(told.test) <= MAX_TEST:
-        return [details("stand-alone test", fence(told.test, "python"))]
-    why = "it is too long for an issue; see `triage export`" if told.test else told.no_test
+def _test(extras: Told) -> list[str]:
+    if extras.test and len(extras.test) <= MAX_TEST:
+        return [details("stand-alone test", fence(extras.test, "python"))]
+    why = "it is too long for an issue; see `triage export`" if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]
 
 

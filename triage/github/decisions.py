@@ -144,12 +144,12 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
                 case Heal(crash=crash, thread=thread, keeper=keeper):
                     text = markers.disowned(thread.body, crash.id, keeper)
                     view = view.having(dataclasses.replace(thread, body=text))
-    room = max(0, rules.cap - filed_today(view, rules.now_s))
+    remaining = max(0, rules.cap - filed_today(view, rules.now_s))
     for create in sorted(new, key=lambda create: urgency(create.crash)):
         if create.crash.id in merged:
             changes.append(Skip(create.crash, "its ID is an alias of another crash"))
-        elif room:
-            room -= 1
+        elif remaining:
+            remaining -= 1
             changes.append(create)
         else:
             why = (
@@ -196,9 +196,9 @@ def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]
     if found.target is not None and (update := news(crash, found.target, view)):
         changes = (*changes, update)
     if found.target is found.thread:
-        changes = (*changes, *_life(crash, found.thread, view, rules))
+        changes = (*changes, *_close_or_reopen(crash, found.thread, view, rules))
     if found.target is found.thread:
-        why = _quiet(crash, found.thread, rules)
+        why = _skip_reason(crash, found.thread, rules)
     else:
         why = f"nothing new; #{found.thread.number} is a duplicate of this issue"
     return (*healed, *(changes or (Skip(crash, why, found.target),)))
@@ -221,43 +221,43 @@ def news(crash: Crash, thread: Thread, view: View) -> Update | None:
         for comment in thread.comments or ()
         if any(markers.counts(comment.body, name) for name in names)
     ]
-    believed = [comment for comment in view.trusted(thread) if comment in counting]
-    own = [comment for comment in believed if view.is_own(comment)]
-    known = _told(thread.body, names) if thread.owners else Tally()
-    for comment in believed:
-        known = occurrences.joined(known, _told(comment.body, names))
+    trusted = [comment for comment in view.trusted(thread) if comment in counting]
+    own = [comment for comment in trusted if view.is_own(comment)]
+    known = _recorded(thread.body, names) if thread.owners else Tally()
+    for comment in trusted:
+        known = occurrences.joined(known, _recorded(comment.body, names))
     mine = occurrences.of(crash)
     total = occurrences.joined(known, mine)
     # Data from an untrusted account is not merged in, but it is not repeated either.
-    others = [_told(comment.body, names) for comment in counting if comment not in believed]
-    is_said = any(not one.older and occurrences.joined(one, mine) == one for one in others)
-    if (total == known or is_said) and len(own) < 2:
+    others = [_recorded(comment.body, names) for comment in counting if comment not in trusted]
+    is_posted = any(not one.older and occurrences.joined(one, mine) == one for one in others)
+    if (total == known or is_posted) and len(own) < 2:
         return None
     return Update(crash, thread, total, own[0] if own else None, tuple(own[1:]))
 
 
-def _told(text: str, names: Iterable[str]) -> Tally:
+def _recorded(text: str, names: Iterable[str]) -> Tally:
     """Return the occurrences that an issue body or a comment records under any of these IDs."""
-    told = Tally()
+    tally = Tally()
     for name in names:
-        told = occurrences.joined(told, occurrences.from_record(markers.read_facts(text, name)))
-    return told
+        tally = occurrences.joined(tally, occurrences.from_record(markers.read_facts(text, name)))
+    return tally
 
 
-def _life(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
+def _close_or_reopen(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
     """Return the action that closes a fixed crash's issue or reopens a regressed one, if any."""
     last = last_step(crash, view.trusted(thread))
     passed, failed = _passed(crash, rules), _failed(crash, thread, last)
     # An untrusted account may already have posted the comment, which is then not repeated.
-    said = last_step(crash, thread.comments or ())
-    is_said = said is not None and said.what == ("reopened" if thread.is_open else "closed")
+    posted = last_step(crash, thread.comments or ())
+    is_posted = posted is not None and posted.what == ("reopened" if thread.is_open else "closed")
     if passed and (last is None or last.what != "closed"):
-        return () if is_said and not thread.is_open else (Close(crash, thread, passed),)
+        return () if is_posted and not thread.is_open else (Close(crash, thread, passed),)
     if passed and last and thread.is_open and last.version != (passed.version or ""):
         return (Close(crash, thread, passed),)  # someone reopened it; a newer version closes it
     came_back = last is not None and last.what == "closed"
     if failed and (came_back or not thread.is_open or thread.reason == "reopened"):
-        return () if is_said and thread.is_open else (Reopen(crash, thread, failed),)
+        return () if is_posted and thread.is_open else (Reopen(crash, thread, failed),)
     return ()
 
 
@@ -300,7 +300,7 @@ def _failed(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | 
     return failed if after or (not failed.version and not last.version) else None
 
 
-def _quiet(crash: Crash, thread: Thread, rules: Rules) -> str:
+def _skip_reason(crash: Crash, thread: Thread, rules: Rules) -> str:
     """Return the reason why an existing issue needs no action."""
     if crash.state == "fixed" and thread.is_open:
         passed = [one for one in crash.trials.values() if not one.failed]

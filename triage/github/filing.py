@@ -122,11 +122,11 @@ class Filing:
                 case Close(crash=crash, passed=passed):
                     if thread.is_open:
                         thread = self.tracker.edit(thread, state="closed", reason="completed")
-                    thread = self._say_step(crash, thread, body.closed(crash, passed))
+                    thread = self._post_step(crash, thread, body.closed(crash, passed))
                 case Reopen(crash=crash, failed=failed):
                     if not thread.is_open:
                         thread = self.tracker.edit(thread, state="open", reason="reopened")
-                    thread = self._say_step(crash, thread, body.reopened(crash, failed))
+                    thread = self._post_step(crash, thread, body.reopened(crash, failed))
             self.view = self.view.having(thread)
         return describe(action)
 
@@ -153,7 +153,7 @@ class Filing:
             update = news(crash, thread, self.view)
         return thread
 
-    def _say_step(self, crash: Crash, thread: Thread, text: str) -> Thread:
+    def _post_step(self, crash: Crash, thread: Thread, text: str) -> Thread:
         """Post the closing or reopening comment, unless another machine has already done so."""
         step = markers.read_step(text)
         thread = self._reread(thread)
@@ -231,8 +231,8 @@ class Filing:
         crash = action.crash
         text = self.hide(body.private(crash, self.told(crash), action.reason))
         is_new = sensitive.write(self.home, crash, text)
-        said = f"{action.reason}: {'report written to' if is_new else 'report unchanged in'}"
-        return Done("private", crash, why=f"{said} {sensitive.path(self.home, crash)}")
+        outcome = f"{action.reason}: {'report written to' if is_new else 'report unchanged in'}"
+        return Done("private", crash, why=f"{outcome} {sensitive.path(self.home, crash)}")
 
     def _note(self, crash: Crash, thread: Thread | None = None) -> None:
         """Record the issue with the stored crash, if its number or state has changed."""

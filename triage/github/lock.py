@@ -38,17 +38,17 @@ def folder() -> pathlib.Path:
     state = os.environ.get("XDG_STATE_HOME") or "~/.local/state"
     temporary = pathlib.Path(tempfile.gettempdir()) / f"fuzzfarm-{os.getuid()}"
     tried = []
-    for place in (pathlib.Path(state).expanduser() / "fuzzfarm", temporary):
+    for candidate in (pathlib.Path(state).expanduser() / "fuzzfarm", temporary):
         try:
-            place.mkdir(mode=0o700, parents=True, exist_ok=True)
-            found = place.lstat()
-            usable = stat.S_ISDIR(found.st_mode) and os.access(place, os.W_OK)
+            candidate.mkdir(mode=0o700, parents=True, exist_ok=True)
+            found = candidate.lstat()
+            usable = stat.S_ISDIR(found.st_mode) and os.access(candidate, os.W_OK)
         except (OSError, RuntimeError) as error:  # RuntimeError: the user has no home directory
-            tried.append(f"{place}: {error}")
+            tried.append(f"{candidate}: {error}")
             continue
         if usable and found.st_uid == os.getuid() and not found.st_mode & 0o022:
-            return place
-        tried.append(f"{place}: not a folder that only this user can write")
+            return candidate
+        tried.append(f"{candidate}: not a folder that only this user can write")
     raise FarmError(
         f"no usable folder for a lock file ({'; '.join(tried)}); set XDG_STATE_HOME to a private, "
         "writable folder"

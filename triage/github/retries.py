@@ -22,7 +22,7 @@ from fuzzfarm.triage.text import moment, safe
 FIRST_PAUSE_S = 0.5
 MAX_PAUSE_S = 30.0
 SECONDARY_PAUSE_S = 60.0
-MAX_SAID = 300
+MAX_MESSAGE = 300
 """The most characters of GitHub's error message that are quoted."""
 
 Result = TypeVar("Result")
@@ -86,7 +86,7 @@ class Patience:
                 return act()
             except (github.GithubException, requests.RequestException, ValueError) as error:
                 # ValueError means that the response is not JSON: truncated, or from a proxy.
-                pause = self._judge(what, error, tries)
+                pause = self._pause_after(what, error, tries)
             except AssertionError as error:  # PyGithub asserts that links stay on the same host
                 raise Refused(f"{what}: GitHub sent an unexpected response ({error})", 0) from None
             tries += 1
@@ -103,7 +103,7 @@ class Patience:
                 if found is not None:
                     return found
 
-    def _judge(self, what: str, error: Exception, tries: int) -> Pause:
+    def _pause_after(self, what: str, error: Exception, tries: int) -> Pause:
         backoff = min(MAX_PAUSE_S, FIRST_PAUSE_S * 2**tries) * self.rng.uniform(0.5, 1.0)
         if not isinstance(error, github.GithubException):
             kind = (
@@ -118,18 +118,20 @@ class Patience:
             )
             return Pause(backoff, f"{kind} ({type(error).__name__})", uncertain=True)
         headers = {name.lower(): str(text) for name, text in (error.headers or {}).items()}
-        said = self.hide(safe(_said(error.data))[:MAX_SAID])
+        message = self.hide(safe(_error_message(error.data))[:MAX_MESSAGE])
         if error.status in (403, 429):
-            wait_s = self._limit(headers, said, tries, backoff)
+            wait_s = self._limit(headers, message, tries, backoff)
             if wait_s is not None:
-                return Pause(wait_s, f"GitHub's rate limit is reached ({said})", uncertain=False)
+                return Pause(wait_s, f"GitHub's rate limit is reached ({message})", uncertain=False)
         if error.status >= 500 or error.status == 408:
             wait_s = max(backoff, _number(headers.get("retry-after")) or 0.0)
             return Pause(wait_s, f"GitHub failed with status {error.status}", uncertain=True)
-        raise Refused(f"{what}: {refusal(error.status, said, self.repo)}", error.status) from None
+        raise Refused(
+            f"{what}: {refusal(error.status, message, self.repo)}", error.status
+        ) from None
 
     def _limit(
-        self, headers: Mapping[str, str], said: str, tries: int, backoff: float
+        self, headers: Mapping[str, str], message: str, tries: int, backoff: float
     ) -> float | None:
         """Return the seconds until a rate limit ends, with jitter; None if this is no rate
         limit."""
@@ -140,7 +142,7 @@ class Patience:
         reset = _number(headers.get("x-ratelimit-reset"))
         if headers.get("x-ratelimit-remaining") == "0" and reset is not None:
             return max(reset - self._server_now(headers) + 1.0, backoff) + jitter
-        if "rate limit" in said.lower() or "abuse detection" in said.lower():
+        if "rate limit" in message.lower() or "abuse detection" in message.lower():
             return SECONDARY_PAUSE_S * float(2**tries) + jitter
         return None
 
@@ -152,23 +154,25 @@ class Patience:
             return self.now()
 
 
-def refusal(status: int, said: str, repo: str) -> str:
+def refusal(status: int, message: str, repo: str) -> str:
     """Return a one-line error message for an HTTP status that is not retried."""
     match status:
         case 401:
-            return f"GitHub does not accept the token ({said}); set GITHUB_TOKEN to a valid one"
+            return f"GitHub does not accept the token ({message}); set GITHUB_TOKEN to a valid one"
         case 403:
-            return f"the token lacks permission in {repo} ({said}); it needs write access to issues"
+            return (
+                f"the token lacks permission in {repo} ({message}); it needs write access to issues"
+            )
         case 404:
-            return f"{repo} does not exist, or the token has no access to it ({said})"
+            return f"{repo} does not exist, or the token has no access to it ({message})"
         case 410:
-            return f"issues are disabled in {repo} ({said}), or this issue was deleted"
+            return f"issues are disabled in {repo} ({message}), or this issue was deleted"
         case 422:
-            return f"GitHub does not accept the content ({said})"
-    return f"GitHub rejected the request with status {status} ({said})"
+            return f"GitHub does not accept the content ({message})"
+    return f"GitHub rejected the request with status {status} ({message})"
 
 
-def _said(data: object) -> str:
+def _error_message(data: object) -> str:
     """Return the message of an error response, including the validation errors of a 422."""
     if not isinstance(data, dict):
         return str(data or "no message")

@@ -75,14 +75,14 @@ def path(home: Home, crash: Crash) -> pathlib.Path:
 
 def write(home: Home, crash: Crash, text: str) -> bool:
     """Write the report so that only this user can read it; return False if it is unchanged."""
-    place, data = path(home, crash), text.encode("utf-8", "backslashreplace")
+    file, data = path(home, crash), text.encode("utf-8", "backslashreplace")
     try:
-        place.parent.mkdir(mode=0o700, exist_ok=True)
-        place.parent.chmod(0o700)
-        if place.exists() and place.read_bytes() == data:
+        file.parent.mkdir(mode=0o700, exist_ok=True)
+        file.parent.chmod(0o700)
+        if file.exists() and file.read_bytes() == data:
             return False
-        write_atomic(place, data)  # the folder's mode protects the file until the chmod
-        place.chmod(0o600)
+        write_atomic(file, data)  # the folder's mode protects the file until the chmod
+        file.chmod(0o600)
     except OSError as error:
-        raise FarmError(f"{place} cannot be written: {error.strerror or error}") from error
+        raise FarmError(f"{file} cannot be written: {error.strerror or error}") from error
     return True

@@ -247,10 +247,10 @@ def _duplicate_of(thread: Thread, view: View) -> int | None:
 
     Code is ignored, because it may quote the message of a crash.
     """
-    said = re.compile(
+    pattern = re.compile(
         rf"duplicate of (?:(?:https?://[^\s/]+/)?{re.escape(view.repo)}(?:#|/issues/)|#)(\d+)\b",
         re.IGNORECASE,
     )
     texts = [thread.body, *(comment.body for comment in view.trusted(thread))]
-    numbers = [int(number) for text in texts for number in said.findall(_CODE.sub("", text))]
+    numbers = [int(number) for text in texts for number in pattern.findall(_CODE.sub("", text))]
     return numbers[-1] if numbers else None

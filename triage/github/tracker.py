@@ -104,8 +104,8 @@ class Tracker:
         asked = "looking up the token's account"
         with contextlib.suppress(Refused):
             return self._patience.attempt(asked, lambda: user.login)
-        told = self._graph(asked, _WHO, {}).get("viewer") or {}
-        return str(told.get("login") or "")
+        response = self._graph(asked, _WHO, {}).get("viewer") or {}
+        return str(response.get("login") or "")
 
     def labelled(self) -> list[Thread]:
         """Return all open and closed issues with fuzzfarm's label, without their comments."""
@@ -155,8 +155,10 @@ class Tracker:
         owner, _, name = self._opened.full_name.partition("/")
         about = {"owner": owner, "name": name, "number": number}
         for field in _LINKS:
-            told = self._graph(f"looking up the original of #{number}", _ORIGINAL % field, about)
-            issue = (told.get("repository") or {}).get("issue") or {}
+            response = self._graph(
+                f"looking up the original of #{number}", _ORIGINAL % field, about
+            )
+            issue = (response.get("repository") or {}).get("issue") or {}
             events = (issue.get("timelineItems") or {}).get("nodes") or [{}]
             linked = issue.get("duplicateOf") or (events[-1] or {}).get("canonical") or {}
             if linked:

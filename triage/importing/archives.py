@@ -70,7 +70,7 @@ class Unpacker:
         except FullError as full:
             yield Refused(archive.label, str(full))
         except (RefusedError, *DAMAGED) as error:
-            yield Refused(archive.label, f"cannot be unpacked completely: {_said(error)}")
+            yield Refused(archive.label, f"cannot be unpacked completely: {_reason(error)}")
 
     def inflate(self, packed: Entry) -> Entry | Refused:
         """Decompress a single file. A file that only has a compressed file's suffix is copied."""
@@ -78,7 +78,7 @@ class Unpacker:
             with packed.path.open("rb") as file:
                 path = self._write(unpacked(file), self._budget.spend)
         except (FullError, RefusedError, *DAMAGED) as error:
-            return Refused(packed.label, f"cannot be unpacked: {_said(error)}")
+            return Refused(packed.label, f"cannot be unpacked: {_reason(error)}")
         return Entry(packed.name, path, packed.label, packed.time_s)
 
     def _zip(self, archive: Entry) -> Iterator[Entry | Refused]:
@@ -94,7 +94,7 @@ class Unpacker:
                     with content.open(item) as packed:
                         path = self._write(packed.read, self._budget.spend)
                 except (RefusedError, *DAMAGED) as error:
-                    yield Refused(_label(archive, item.orig_filename), _said(error))
+                    yield Refused(_label(archive, item.orig_filename), _reason(error))
                 else:
                     time_s = _time_s(item, archive.time_s)
                     yield Entry(name, path, _label(archive, item.orig_filename), time_s)
@@ -119,7 +119,7 @@ class Unpacker:
                         packed = content.extractfile(item)
                         path = self._write(packed.read if packed else _nothing, _spent_already)
                     except RefusedError as error:
-                        yield Refused(_label(archive, item.name), _said(error))
+                        yield Refused(_label(archive, item.name), _reason(error))
                     else:
                         yield Entry(name, path, _label(archive, item.name), _sane(item.mtime))
                 if stream.last.strip(b"\0") or len(stream.last) != tarfile.BLOCKSIZE:
@@ -223,7 +223,7 @@ def _spent_already(_size: int) -> None:
     """Count nothing: the underlying stream counts all bytes, including headers and skipped data."""
 
 
-def _said(error: BaseException) -> str:
+def _reason(error: BaseException) -> str:
     if isinstance(error, RefusedError):
         return str(error)
     first = str(error).splitlines()[:1]

@@ -123,7 +123,7 @@ class Intake:
         known: dict[str, tuple[str, Seen]] = {}
         for crash in crashes(self._home):
             if isinstance(crash, Crash) and crash.target == target:
-                known |= _sightings(crash)
+                known |= _occurrences(crash)
         with replaying(self._home, job) as replayer:
             for entry in self._inputs:
                 try:
@@ -135,7 +135,7 @@ class Intake:
                 if run in known and _covers(known[run][1], entry.time_s):
                     account.tell(known[run][0])
                 elif found := crash_of(job, replayer, entry, data):
-                    known |= _sightings(self._merged(found))
+                    known |= _occurrences(self._merged(found))
                 else:
                     account.passed.append(entry.label)
 
@@ -178,7 +178,7 @@ class Intake:
         return kept
 
 
-def _sightings(crash: Crash) -> dict[str, tuple[str, Seen]]:
+def _occurrences(crash: Crash) -> dict[str, tuple[str, Seen]]:
     """Return the crash's ID and occurrences for each run, by the run's name before any merge."""
     return {run.partition(AS)[0]: (crash.id, seen) for run, seen in crash.runs.items()}
 

@@ -159,8 +159,8 @@ def sort(entries: Iterable[Entry]) -> Found:
         if is_passed(entry.name):
             found.others.append(entry)
         elif last in CRASH_FILES and (CRASH_FOLDER.fullmatch(_last(folder)) or folder in described):
-            place = entry.label.removesuffix(last).rstrip("/:")
-            found.crashes.setdefault(place, {})[last] = entry
+            crash_folder = entry.label.removesuffix(last).rstrip("/:")
+            found.crashes.setdefault(crash_folder, {})[last] = entry
         elif journal := _JOURNAL.fullmatch(entry.name):
             found.journals.setdefault(journal["run"], []).append(entry)
         elif kept := _CORPUS.fullmatch(entry.name):

@@ -37,7 +37,7 @@ class Clean:
         """
         outcomes: list[Outcome] = []
         while len(outcomes) < times and not (outcomes and stop()):
-            group = [self._replayer(place) for place in range(min(at_once, times - len(outcomes)))]
+            group = [self._replayer(slot) for slot in range(min(at_once, times - len(outcomes)))]
             for replayer in group:
                 replayer.submit(data)
             outcomes += [replayer.wait() for replayer in group]
@@ -49,8 +49,8 @@ class Clean:
             replayer.close()
         self._replayers.clear()
 
-    def _replayer(self, place: int) -> Replayer:
-        while len(self._replayers) <= place:
+    def _replayer(self, slot: int) -> Replayer:
+        while len(self._replayers) <= slot:
             folder = self._folder / f"replayer-{len(self._replayers)}"
             self._replayers.append(replayer_for(self._job, folder))
-        return self._replayers[place]
+        return self._replayers[slot]

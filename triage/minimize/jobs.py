@@ -153,7 +153,7 @@ class _Work:
         self._clock = options.clock
         self._began_s = self._clock()
         self._options = options
-        self._tell = tell
+        self._report = tell
         self._check, self._own = job.selected.check, job.selected.subject.instrument
         folder.mkdir(parents=True, exist_ok=True)
         self._pool = _pool(job, folder / "pool", options)
@@ -271,7 +271,7 @@ class _Work:
         return True
 
     def _adopted(self, data: bytes) -> None:
-        self._tell(Progress(data, self._pool.executions, self._clock() - self._began_s))
+        self._report(Progress(data, self._pool.executions, self._clock() - self._began_s))
 
     def _reserve_s(self, failure: Failure) -> float:
         """Return the seconds to reserve for the final replays. Each hang takes its full limit."""

@@ -215,7 +215,7 @@ class Pool:
                 return found
             if row.over:
                 return None
-            self._listen(row)
+            self._receive(row)
 
     def close(self) -> None:
         """Stop all child processes."""
@@ -243,7 +243,7 @@ class Pool:
                 self._began_s = now_s
             child.give(batch, self.way)
 
-    def _listen(self, row: _Row) -> None:
+    def _receive(self, row: _Row) -> None:
         """Wait for a message from a child, and handle all messages and exits."""
         left_s = self.until_s - self._clock()
         if left_s <= 0:
@@ -256,7 +256,7 @@ class Pool:
             for message in child.worker.messages():
                 self._take(child, message)
             if code is not None:
-                self._bury(child, code, row)
+                self._handle_exit(child, code, row)
 
     def _take(self, child: _Child, message: Message) -> None:
         match message:
@@ -268,7 +268,7 @@ class Pool:
                 raise RuntimeError(f"internal error in the minimizing process:\n{text}")
             case Other(batch=number, candidate=index, fingerprint=mark):
                 if child.batch is not None and child.batch.number == number:
-                    self._meet(mark, child.batch.cases[index])
+                    self._remember_other(mark, child.batch.cases[index])
             case Tried(batch=number, tried=count, found=found):
                 batch = child.batch
                 if batch is not None and batch.number == number:
@@ -282,24 +282,24 @@ class Pool:
             seconds = max(time.monotonic() - batch.sent_s, 1e-6)
             self._rate = 0.5 * self._rate + 0.5 * min(count / seconds, 1e6)
 
-    def _meet(self, mark: str, data: bytes) -> None:
+    def _remember_other(self, mark: str, data: bytes) -> None:
         known = self.others.get(mark)
         if known is None and len(self.others) >= MAX_OTHERS:
             return
         if known is None or (len(data), data) < (len(known), known):
             self.others[mark] = data
 
-    def _bury(self, child: _Child, code: int, row: _Row) -> None:
+    def _handle_exit(self, child: _Child, code: int, row: _Row) -> None:
         """Handle a child's unexpected exit: queue its batch again, or raise after too many
         exits."""
         self._deaths += 1
         log = child.worker.folder / "log.txt"
-        said = log.read_text(encoding="utf-8", errors="replace")[-500:].strip()
+        output = log.read_text(encoding="utf-8", errors="replace")[-500:].strip()
         self._children.remove(child)
         child.close()
         if self._deaths > MAX_DEATHS:
             raise FarmError(
-                f"the minimizing process exited unexpectedly ({cause_of(code)}): {said}"
+                f"the minimizing process exited unexpectedly ({cause_of(code)}): {output}"
             )
         if child.batch is not None:
             row.give_back(child.batch)

@@ -90,7 +90,7 @@ class _Save:
 
     def __init__(self, path: pathlib.Path, tell: Tell) -> None:
         self._path = path
-        self._tell = tell
+        self._report = tell
         self._saved_s, self._saved_bytes = -math.inf, math.inf
         self._waiting: bytes | None = None
 
@@ -99,7 +99,7 @@ class _Save:
         halved = 2 * len(progress.data) <= self._saved_bytes
         if halved or time.monotonic() - self._saved_s > SAVE_EVERY_S:
             self.flush()
-        self._tell(progress)
+        self._report(progress)
 
     def flush(self) -> None:
         if self._waiting is not None:

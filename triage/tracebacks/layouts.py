@@ -22,11 +22,11 @@ _ESCAPES = {r"\n": "\n", r"\t": "\t", r"\"": '"', r"\'": "'", "\\\\": "\\"}
 _ESCAPED = re.compile("|".join(re.escape(escape) for escape in _ESCAPES))
 _TITLE = re.compile(r"_{3,} .+ _{3,}|={3,} .+ ={3,}")
 _RULE = re.compile(r"_( _){5,} ?")
-_PLACE = re.compile(r"(?P<file>[^\s:][^:]*|[A-Za-z]:[^:]+):(?P<line>\d+): ?(?P<rest>.*)")
+_LOCATION = re.compile(r"(?P<file>[^\s:][^:]*|[A-Za-z]:[^:]+):(?P<line>\d+): ?(?P<rest>.*)")
 _IN = re.compile(r"in (?P<name>.+)")
 _DEFINED = re.compile(r"\s+(?:async )?def (?P<name>\w+)\(")
 _MARKED = re.compile(r">(?P<source>\s{3,}\S.*)")
-_SAID = re.compile(r"E\s{3,}(?P<text>\S.*)")
+_ERROR_LINE = re.compile(r"E\s{3,}(?P<text>\S.*)")
 _CARETS = re.compile(r"\s{4,}[~^][~^ ]*")
 _ERROR = re.compile(r"[^\W\d][\w.]*(?::.*)?")
 
@@ -89,13 +89,13 @@ def as_printed(lines: Sequence[str]) -> list[str]:
 def _printed(lines: Sequence[str]) -> Iterator[str]:
     entry, frames = _Entry(), 0
     for line in lines:
-        place = _PLACE.fullmatch(line)
-        inside = _IN.fullmatch(place["rest"]) if place else None
-        if place and inside:  # short style: the source follows the location
-            yield from _frame(place, inside["name"], frames)
+        location = _LOCATION.fullmatch(line)
+        inside = _IN.fullmatch(location["rest"]) if location else None
+        if location and inside:  # short style: the source follows the location
+            yield from _frame(location, inside["name"], frames)
             entry, frames = _Entry(), frames + 1
-        elif place and entry.indent:  # long style: the source precedes the location
-            yield from _frame(place, entry.name or "<module>", frames)
+        elif location and entry.indent:  # long style: the source precedes the location
+            yield from _frame(location, entry.name or "<module>", frames)
             yield f"    {entry.source}"
             yield from [entry.marks] if entry.marks else []
             frames += 1
@@ -103,8 +103,8 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
                 yield _error(entry.error)
                 frames = 0
             entry = _Entry()
-        elif said := _SAID.fullmatch(line):
-            entry.error = entry.error or said["text"]
+        elif error_line := _ERROR_LINE.fullmatch(line):
+            entry.error = entry.error or error_line["text"]
             if frames and not entry.indent:
                 yield _error(entry.error)
                 frames = 0
@@ -126,10 +126,10 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
             yield line
 
 
-def _frame(place: re.Match[str], name: str, before: int) -> Iterator[str]:
+def _frame(location: re.Match[str], name: str, before: int) -> Iterator[str]:
     if not before:
         yield HEADER
-    yield f'  File "{place["file"]}", line {place["line"]}, in {name}'
+    yield f'  File "{location["file"]}", line {location["line"]}, in {name}'
 
 
 def _error(text: str) -> str:

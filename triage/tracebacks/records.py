@@ -78,9 +78,9 @@ def _records(value: Any, depth: int = 0) -> Iterator[Record]:
     waiting = [("", value, depth)]
     for path, item, level in waiting:
         match item if level < _DEEPEST else None:
-            case {"errorType": str(kind), "errorMessage": str(said), "stackTrace": list(frames)}:
+            case {"errorType": str(kind), "errorMessage": str(message), "stackTrace": list(frames)}:
                 calls = "".join(map(str, frames))  # the error response of a cloud function
-                record[path] = f"Traceback (most recent call last):\n{calls}{kind}: {said}"
+                record[path] = f"Traceback (most recent call last):\n{calls}{kind}: {message}"
             case dict():
                 waiting += [(f"{path}.{name}", one, level + 1) for name, one in item.items()]
             case [str(), *_]:

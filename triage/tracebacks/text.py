@@ -93,14 +93,14 @@ def _of_log(text: str) -> Failure | None:
     return found if found is not None and found.frames else _of_lines(lines)
 
 
-def _of_lines(told: Sequence[str]) -> Failure | None:
-    lines = as_printed(as_interpreter(told))
+def _of_lines(printed: Sequence[str]) -> Failure | None:
+    lines = as_printed(as_interpreter(printed))
     found = _last_traceback(lines) or _script(lines)
     death = last_death(lines)
     if found is None or death is None:
         last = found or death
         return last and last[1]
-    if death[0] > found[0] or _tells_of_death(found[1]):
+    if death[0] > found[0] or _reports_child_death(found[1]):
         return death[1]
     return found[1]
 
@@ -114,7 +114,7 @@ def _script(lines: Sequence[str]) -> tuple[int, Failure] | None:
     return None
 
 
-def _tells_of_death(failure: Failure) -> bool:
+def _reports_child_death(failure: Failure) -> bool:
     """Return whether the failure is only a parent process reporting that its child died."""
     return _CHILD_DIED.search(failure.type) is not None and not knows_subject(failure)
 
@@ -162,26 +162,26 @@ def _links(lines: Sequence[str], depth: int = 0) -> tuple[int, list[Failure]]:
     """Return the line index of the last complete traceback, and its chain, outermost first."""
     best, links = (-1, list[Failure]()), list[Failure]()
     # The kind of the pending separator, the line index, and the last line outside a traceback.
-    via, at, told = "", 0, ""
+    via, at, printed = "", 0, ""
     while at < len(lines):
         line = lines[at]
         if line in _BETWEEN:
-            bare = _ERROR.fullmatch(told)
+            bare = _ERROR.fullmatch(printed)
             if bare is not None:  # never raised, so it has no traceback
                 links = _joined(_failure(bare, ()), links, via)
-            via, told = _BETWEEN[line] if links else "", ""
+            via, printed = _BETWEEN[line] if links else "", ""
         elif _HEADER.fullmatch(line):
             begin = at
             found, at = _one(lines, at + 1, depth)
             links = _joined(found, links, via) if found else []
             best = (begin, links) if links else best
-            via, told = "", ""
+            via, printed = "", ""
             continue
         elif line:
             if links and not via:  # more of the message, or the next chain's first error
-                told = line if not lines[at - 1] and _ERROR_NAME.match(line) else ""
+                printed = line if not lines[at - 1] and _ERROR_NAME.match(line) else ""
             else:
-                told = (told or line) if via else line
+                printed = (printed or line) if via else line
         at += 1
     return best
 
@@ -198,7 +198,7 @@ def _joined(nearer: Failure, further: Sequence[Failure], via: str) -> list[Failu
 def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int]:
     """Parse the traceback whose frames begin at line `at`; return it and the index after it."""
     frames: list[Frame] = []
-    place = ""
+    location = ""
     while at < len(lines) and lines[at] not in _BETWEEN and not _HEADER.fullmatch(lines[at]):
         line = lines[at]
         at += 1
@@ -207,12 +207,12 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
             name, number = frame["name"], int(frame["line"])
             frames.append(Frame(module_of(file), name, number, file, *_statement(lines, at)))
         elif file := _UNCOMPILED.fullmatch(line):
-            place = f" ({file['name']}, line {file['line']})"  # as in the error's own message
+            location = f" ({file['name']}, line {file['line']})"  # as in the error's own message
         elif (again := _REPEATED.fullmatch(line)) and frames:
             frames += frames[-1:] * min(int(again["times"][:4]), MAX_REPEATS)
         elif not line or line[0].isspace() or _goes_on(lines[at : at + 3]):
             continue  # source, carets, or output of another thread
-        elif error := _ERROR.fullmatch(line + place * line.startswith(SYNTAX)):
+        elif error := _ERROR.fullmatch(line + location * line.startswith(SYNTAX)):
             failure = _with_key(_failure(error, frames), lines[at : at + KEY_LINES])
             members, at = _members(lines, at, depth)
             return dataclasses.replace(failure, members=tuple(members)), at
@@ -283,9 +283,9 @@ def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
 
     Only the first line of the message is kept, because the next line may be unrelated log output.
     """
-    told, message = error["type"], (error["message"] or "")[:2000]
-    type_ = _OURS.get(told, told)
-    kind = _KINDS[type_] if told in _OURS or type_ == "MemoryError" else "exception"
+    printed, message = error["type"], (error["message"] or "")[:2000]
+    type_ = _OURS.get(printed, printed)
+    kind = _KINDS[type_] if printed in _OURS or type_ == "MemoryError" else "exception"
     if len(frames) > MAX_FRAMES:
         frames = [*frames[: MAX_FRAMES // 2], *frames[-(MAX_FRAMES // 2) :]]
     about = _compared(message) if kind == "oracle" else ""
@@ -304,6 +304,6 @@ def _with_key(failure: Failure, following: Sequence[str]) -> Failure:
 
 def _compared(message: str) -> str:
     """Return a violation's key from its "key: detail" message: the text before the values."""
-    told = before_values(message)
-    cut = told.rstrip().endswith(":") or told == message
-    return told.rstrip().removesuffix(":") if cut else told.rpartition(": ")[0] or told
+    printed = before_values(message)
+    cut = printed.rstrip().endswith(":") or printed == message
+    return printed.rstrip().removesuffix(":") if cut else printed.rpartition(": ")[0] or printed

@@ -63,7 +63,7 @@ def _of_listings(lines: Sequence[str]) -> Iterator[str]:
 
 def _of_boxes(lines: Sequence[str]) -> Iterator[str]:
     """Rewrite the boxed tracebacks of rich and structlog, which wrap long paths over lines."""
-    inside, place = False, ""
+    inside, location = False, ""
     for line in lines:
         if not inside:
             inside = _BOX.fullmatch(line) is not None
@@ -73,13 +73,13 @@ def _of_boxes(lines: Sequence[str]) -> Iterator[str]:
         content = line[2:-1].rstrip()
         arrow = _BOXED_ARROW.fullmatch(content)
         if inside and not arrow and content[:1] not in " │|╭╰+":
-            place = f"{place}{content}"[-1000:]
+            location = f"{location}{content}"[-1000:]
             continue
-        if call := _BOXED_CALL.fullmatch(place):
+        if call := _BOXED_CALL.fullmatch(location):
             yield _call(call)
         if arrow:
             yield f"    {arrow['source']}"
-        place = ""
+        location = ""
 
 
 def _of_functions(lines: Sequence[str]) -> Iterator[str]:

@@ -129,8 +129,8 @@ def _steps(node: ast.AST) -> tuple[str, ...]:
         case ast.Subscript(slice=ast.Slice()):  # a slice is never out of range
             return ("[:]",)
         case ast.Subscript(slice=key, ctx=use):
-            told = repr(key.value) if isinstance(key, ast.Constant) else "_"
-            return "[]", f"[{told}]", "[]=" if isinstance(use, ast.Store) else "[]"
+            shown_key = repr(key.value) if isinstance(key, ast.Constant) else "_"
+            return "[]", f"[{shown_key}]", "[]=" if isinstance(use, ast.Store) else "[]"
         case ast.BinOp(op=sign) | ast.Compare(ops=[sign, *_]):
             return (_OPERATORS.get(type(sign), ""),)
         case ast.Tuple(ctx=ast.Store()):

@@ -89,15 +89,15 @@ class Cases:
         Any other deletion changes how the later choices are read, and a slow test allows only few
         attempts.
         """
-        told = self._outline(problem.current)
-        parts = _parsed((told.beginning, *told.steps))
+        outline = self._outline(problem.current)
+        parts = _parsed((outline.beginning, *outline.steps))
         plain = tuple(itertools.chain(*parts))
         if not plain or not (plain == problem.current or problem.is_interesting(plain)):
             _guessed_steps(problem)
-        elif told.steps:
+        elif outline.steps:
             _known_steps(problem, parts[0], parts[1:])
         else:
-            _known_items(problem, told.lists)
+            _known_items(problem, outline.lists)
 
     def _other_steps(self, problem: Problem[Choices]) -> None:
         """Replace all steps, or two adjacent steps, with one other step.
@@ -108,12 +108,12 @@ class Cases:
         is_machine = self.outline is not None and len(_step_starts(problem.current)) > 2
         if not is_machine or not 1 < len(self._outline(problem.current).steps) <= FEW_STEPS:
             return
-        told = self._outline(problem.current, spare=True)
-        beginning, *steps = _parsed((told.beginning, *told.steps))
-        spare = _parsed(told.spare)
-        places = range(len(steps) - 1 if len(steps) <= VERY_FEW_STEPS else 0)
-        kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in places)]
-        ways = ((beginning, *before, one, *behind) for before, behind in kept for one in spare)
+        outline = self._outline(problem.current, spare=True)
+        beginning, *steps = _parsed((outline.beginning, *outline.steps))
+        spare = _parsed(outline.spare)
+        positions = range(len(steps) - 1 if len(steps) <= VERY_FEW_STEPS else 0)
+        kept = [([], []), *((steps[:at], steps[at + 2 :]) for at in positions)]
+        ways = ((beginning, *before, one, *after) for before, after in kept for one in spare)
         problem.first((*[*itertools.chain(*way)][:-1], True) for way in ways)  # True stops it
 
     def _outline(self, case: Choices, *, spare: bool = False) -> Outline:
@@ -142,8 +142,8 @@ def _known_items(problem: Problem[Choices], lists: Sequence[Sequence[Item]]) -> 
         return gone.union(*(range(*items[number]) for number in others))
 
     def joined(items: Sequence[Item], kept: list[int]) -> Choices:
-        places = lost(items, kept)
-        return tuple(choice for at, choice in enumerate(whole) if at not in places)
+        positions = lost(items, kept)
+        return tuple(choice for at, choice in enumerate(whole) if at not in positions)
 
     for items in lists:
         if len(items) > 1 and items[0][0] not in gone:
@@ -227,9 +227,9 @@ def together(problem: Problem[Choices]) -> None:
     case = problem.current
     whole = [at for at, choice in enumerate(case) if type(choice) is int and choice > 0]
     equal = {number: tuple(at for at in whole if case[at] == number) for number in set(case) - {0}}
-    for places in (*equal.values(), *itertools.pairwise(whole)):
-        if len(places) > 1:
-            _lower(problem, places)
+    for positions in (*equal.values(), *itertools.pairwise(whole)):
+        if len(positions) > 1:
+            _lower(problem, positions)
 
 
 def contents(problem: Problem[Choices]) -> None:
@@ -273,21 +273,21 @@ def _one_item_less(case: Choices) -> Iterator[Choices]:
                     yield without(fewer, start, start + size)
 
 
-def _lower(problem: Problem[Choices], places: tuple[int, ...]) -> None:
+def _lower(problem: Problem[Choices], positions: tuple[int, ...]) -> None:
     """Move the integers at these positions towards 0 by the same amount."""
     case = problem.current
-    if places[-1] >= len(case) or any(type(case[at]) is not int for at in places):
+    if positions[-1] >= len(case) or any(type(case[at]) is not int for at in positions):
         return
-    if len(places) == 1 and case[places[0]] < 0:
-        problem.is_interesting(_with(case, places, -case[places[0]]))
+    if len(positions) == 1 and case[positions[0]] < 0:
+        problem.is_interesting(_with(case, positions, -case[positions[0]]))
         case = problem.current
-    least = min((case[at] for at in places), key=abs)
+    least = min((case[at] for at in positions), key=abs)
     sign = -1 if least < 0 else 1
 
     def nearer(left: int) -> Choices:
         off = least - sign * left
         changed = list(case)
-        for at in places:
+        for at in positions:
             changed[at] -= off
         return tuple(changed)
 
@@ -309,9 +309,9 @@ def _lower_float(problem: Problem[Choices], at: int) -> None:
         lowest(problem, lambda number: _with(case, (at,), sign * number), high)
 
 
-def _with(case: Choices, places: tuple[int, ...], choice: Any) -> Choices:
+def _with(case: Choices, positions: tuple[int, ...], choice: Any) -> Choices:
     changed = list(case)
-    for at in places:
+    for at in positions:
         changed[at] = choice
     return tuple(changed)
 

@@ -70,15 +70,15 @@ def merge(problem: Problem[Dialog]) -> None:
     begin = 0
     while True:
         dialog = problem.current
-        places = [
+        positions = [
             at
             for at in range(begin, len(dialog) - 1)
             if dialog[at].direction == dialog[at + 1].direction
         ]
-        found = problem.first(_merged(dialog, at) for at in places)
+        found = problem.first(_merged(dialog, at) for at in positions)
         if found is None:
             return
-        begin = places[found]
+        begin = positions[found]
 
 
 def renumber(problem: Problem[Dialog]) -> None:

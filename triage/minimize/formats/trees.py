@@ -82,16 +82,16 @@ def everywhere(
         begin = 0
         while True:
             root = problem.current
-            places = list(paths(grammar, root))[begin:]
+            remaining = list(paths(grammar, root))[begin:]
             origins: list[int] = []
 
-            def candidates(root: Any, places: list[Path], origins: list[int]) -> Iterator[Any]:
-                for number, path in enumerate(places):
+            def candidates(root: Any, remaining: list[Path], origins: list[int]) -> Iterator[Any]:
+                for number, path in enumerate(remaining):
                     for idea in ideas(root, path):
                         origins.append(number)
                         yield idea
 
-            found = problem.first(candidates(root, places, origins))
+            found = problem.first(candidates(root, remaining, origins))
             if found is None:
                 return
             begin += origins[found]

@@ -49,9 +49,9 @@ def simpler(problem: Problem[bytes]) -> None:
     at = 0
     while at < len(problem.current) <= SOME_UP_TO:
         case = problem.current
-        ideas = [(place, value) for place in range(at, len(case)) for value in _values(case, place)]
+        ideas = [(index, value) for index in range(at, len(case)) for value in _values(case, index)]
         found = problem.first(
-            case[:place] + _byte(value) + case[place + 1 :] for place, value in ideas
+            case[:index] + _byte(value) + case[index + 1 :] for index, value in ideas
         )
         if found is None:
             return
@@ -62,9 +62,9 @@ def _zeroed(case: bytes, start: int, stop: int) -> bytes:
     return case[:start] + b"0" * (stop - start) + case[stop:]
 
 
-def _values(case: bytes, place: int) -> Iterator[int]:
+def _values(case: bytes, index: int) -> Iterator[int]:
     """Yield simpler values for the byte at this position, the simplest first."""
-    rank = RANKS[case[place]]
+    rank = RANKS[case[index]]
     if len(case) <= ALL_UP_TO:
         yield from _BY_RANK[:rank]
         return
