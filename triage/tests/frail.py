@@ -120,11 +120,13 @@ COST = """
 BARE = """
     import sys
 
+    OLD_NAMES = ("targets", "harness", "triage", "reports")
+
     class Absent:
         '''The farm cannot be imported here.'''
 
         def find_spec(self, name, path=None, target=None):
-            if name.partition(".")[0] in ("targets", "harness", "triage", "reports", "probes"):
+            if name.partition(".")[0] in ("fuzzfarm", "probes", *OLD_NAMES):
                 raise ModuleNotFoundError(f"no module named {name!r}", name=name)
 
     sys.meta_path.insert(0, Absent())

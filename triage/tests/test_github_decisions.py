@@ -1,6 +1,8 @@
 """What is decided, as pure functions of crashes, issues and the time."""
 
 import dataclasses
+import json
+import pathlib
 
 import pytest
 
@@ -54,6 +56,22 @@ def test_a_crash_gets_one_issue_and_then_none() -> None:
     renamed = dataclasses.replace(one, aliases=(OLD,))
     assert decided(renamed, thread(7, OLD)) == ["Adopt", "Update"]
     assert decided(one, thread(7, crash(1).id)) == ["Create"]
+
+
+def test_an_issue_in_the_wording_of_an_older_version_is_still_updated() -> None:
+    """The data file holds an issue and two comments exactly as an earlier release wrote them."""
+    old = json.loads((pathlib.Path(__file__).parent / "data" / "old-issue.json").read_bytes())
+    one = crash()
+    filed = thread(7, one.id, body=old["body"], comments=said(old["occurrences"]))
+    assert why(one, filed) == "nothing new"
+    runs = {**one.runs, "night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
+    (update,) = plan([Candidate(crash(runs=runs))], view(filed), RULES)
+    assert isinstance(update, Update)
+    assert update.comment is not None
+    assert (update.comment.body, update.total.count) == (old["occurrences"], 6)
+    closed = dataclasses.replace(filed, comments=said(old["closed"]), **CLOSED)
+    assert decided(crash(0, *FIXED), closed) == ["Skip"]
+    assert decided(crash(0, *BACK), closed) == ["Reopen"]
 
 
 def test_a_finer_fingerprint_makes_two_issues_of_one() -> None:

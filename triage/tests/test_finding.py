@@ -1,0 +1,129 @@
+"""Every report explains a finding: what was sent, what was expected, what happened, and where."""
+
+import json
+import pathlib
+import xml.etree.ElementTree as ET
+
+import pytest
+
+from fuzzfarm.harness.crashes.crash import Crash, of
+from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.home import find_home
+from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets.toolkit.notes import HEADING
+from fuzzfarm.triage import finding
+from fuzzfarm.triage.export.entry import Entry
+from fuzzfarm.triage.github import body
+from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.frail import BARE, pytest_output, write_files
+
+SUBJECT = """
+def make():
+    return lambda number: 5 if number == 2 else 2 * number
+"""
+CHECK = """
+from fuzzfarm import Violation, note
+
+def read(data, subject):
+    note("sent", lambda: ("DOUBLE", len(data)))
+    if (actual := subject(len(data))) != 2 * len(data):
+        raise Violation("the result is wrong", key="old", expected=2 * len(data), actual=actual)
+"""
+EXPLAINED = """\
+sent: ('DOUBLE', 2)
+violation: the result is wrong
+  expected: 4
+  actual:   5
+where: examples/double/"""
+TRACEBACK = "Traceback (most recent call last):\n  …\nValueError: bad"
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory: pytest.TempPathFactory) -> Farm:
+    """A project in which a real run has found one violation."""
+    folder = tmp_path_factory.mktemp("finding")
+    example = Example(SUBJECT, seeds=(b"ab",), read=CHECK)
+    made = Farm(folder / "home", write_project(folder / "project", {"double": example}))
+    made.hunt("run", "double", "--minutes", "2", crashes=1)
+    return made
+
+
+def report(farm: Farm, form: str) -> str:
+    """Return the text in which this format explains the only crash."""
+    (name,) = farm.crashes
+    if form == "show":
+        return farm.triage("show", name).stdout
+    if form == "issue":
+        return body.issue(load(find_home(farm.home), name), body.Told())
+    text = farm.triage("export", "--format", form).stdout
+    if form == "sarif":
+        return str(json.loads(text)["runs"][0]["results"][0]["message"]["text"])
+    return ET.fromstring(text).findtext(".//failure", "") if form == "junit" else text
+
+
+def crash_of(failure: Failure, **changes: object) -> Crash:
+    return of(sighting(failure=failure, **changes))
+
+
+def explained(failure: Failure) -> list[str]:
+    return finding.explanation(Entry(crash_of(failure)), pathlib.Path.cwd())
+
+
+@pytest.mark.parametrize("form", ["show", "issue", "markdown", "sarif", "junit"])
+def test_a_report_explains_a_violation(farm: Farm, form: str) -> None:
+    text = report(farm, form)
+    assert EXPLAINED in text
+    assert text.count("sent: ('DOUBLE', 2)") == 1
+    assert "a disagreement between" in text
+    assert "a bug of" not in text
+    assert "old" not in text.partition("finding:")[2].partition("where:")[0]
+
+
+def test_a_check_with_notes_and_a_key_becomes_a_test(farm: Farm, tmp_path: pathlib.Path) -> None:
+    """The exported test runs without fuzzfarm, shows both values, and passes after the fix."""
+    source = farm.triage("export", "--format", "pytest").stdout
+    fixed = source.replace("5 if number == 2", "4 if number == 2")
+    bare = write_files(tmp_path / "bare", {"sitecustomize.py": BARE})
+    tests = [tmp_path / "test_broken.py", tmp_path / "test_fixed.py"]
+    for path, text in zip(tests, (source, fixed), strict=True):
+        path.write_text(text, encoding="utf-8")
+    output = pytest_output(tests, tmp_path, bare)
+    for part in ("Violation: the result is wrong", "expected: 4", "actual:   5", "1 failed"):
+        assert part in output
+    assert "PASSED test_fixed.py" in output
+
+
+@pytest.mark.parametrize("kind", ["exception", "death", "oracle", "hang", "memory", "leak"])
+def test_only_an_exception_or_a_crash_is_a_bug_of_the_package(kind: str) -> None:
+    failure = Failure(kind, "Error", frames=(Frame("redis", "read", 3),))
+    verdict = finding.verdict(crash_of(failure))
+    assert "redis" in verdict
+    assert ("a bug of redis" in verdict) == (kind in ("exception", "death"))
+    assert "bug" not in finding.verdict(crash_of(failure, subject_version=None))
+
+
+def test_without_notes_the_input_is_what_was_sent() -> None:
+    failure = Failure("exception", "ValueError", "bad", text=TRACEBACK)
+    assert explained(failure)[1:] == ["input: b'$-0\\r\\n'", "observed: ValueError: bad"]
+    assert finding.stack(failure) == TRACEBACK
+
+
+def test_a_hypothesis_test_case_is_what_was_sent() -> None:
+    failure = Failure("exception", "ValueError", text=f"state.put(key=0)\n\n{TRACEBACK}")
+    assert explained(failure)[1:3] == ["test case:", "  state.put(key=0)"]
+    assert finding.stack(failure) == TRACEBACK
+
+
+def test_notes_that_do_not_fit_stay_in_the_stack() -> None:
+    notes = "".join(f"  sent: {number}\n" for number in range(20))
+    failure = Failure("exception", "ValueError", text=f"{HEADING}\n{notes}\n{TRACEBACK}")
+    assert explained(failure)[1:3] == ["… 8 earlier lines", "sent: 8"]
+    assert "  sent: 0\n" in finding.stack(failure)
+
+
+def test_a_long_message_keeps_its_values_and_is_escaped() -> None:
+    message = "wrong\x1b[2J" + "\ndetail" * 50 + "\n  expected: 4\n  actual:   5"
+    lines = explained(Failure("oracle", "Violation", message, "key"))
+    assert "violation: wrong\\x1b[2J" in lines
+    assert lines[-3:] == ["  … 40 more lines", "  expected: 4", "  actual:   5"]
