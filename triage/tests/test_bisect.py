@@ -179,7 +179,7 @@ def test_the_search_can_be_bounded(
         (["--bad", "2.3"], "does not fail in 2.3 when it is replayed"),
         (["--seconds", "0"], "--seconds 0: give a number above 0"),
         (["--seconds", "0.0001"], "the time ran out before any"),
-        (["--git", "/nowhere"], "--git /nowhere is no folder"),
+        (["--git", "/nowhere"], "--git /nowhere is not a folder"),
         (["--git", "."], "not a git repository"),
     ],
 )
@@ -231,7 +231,7 @@ def test_releases_in_a_folder_count_as_well(
     home.envs.unlink()
     crash = found(home, project, "1.2")
     _, out, _ = ran(capsys, crash.id)
-    assert "first bad 1.1 (last good 1.0); not fixed in 1.2, the newest" in out
+    assert "first bad 1.1 (last good 1.0); not fixed in 1.2, the newest version" in out
 
 
 def test_uvs_own_settings_are_read(monkeypatch: pytest.MonkeyPatch) -> None:

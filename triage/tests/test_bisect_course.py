@@ -33,8 +33,16 @@ def course(
     ("verdicts", "bad", "line"),
     [
         ("gggbbbbggggg", "1.5", "first bad 1.3 (last good 1.2); fixed in 1.7 (last bad 1.6)"),
-        ("bbbbbbbbbbbb", "1.5", "bad since 1.0, the oldest; not fixed in 1.11, the newest"),
-        ("ggggggggggbb", "1.11", "first bad 1.10 (last good 1.9); not fixed in 1.11, the newest"),
+        (
+            "bbbbbbbbbbbb",
+            "1.5",
+            "bad since 1.0, the oldest version; not fixed in 1.11, the newest version",
+        ),
+        (
+            "ggggggggggbb",
+            "1.11",
+            "first bad 1.10 (last good 1.9); not fixed in 1.11, the newest version",
+        ),
         (
             "ggssbbbsgggg",
             "1.5",
@@ -44,10 +52,10 @@ def course(
         (
             "ssssbbbbbbbs",
             "1.8",
-            "bad at least since 1.4: older ones cannot be tried; "
-            "not fixed in 1.10: newer ones cannot be tried",
+            "bad at least since 1.4: older versions cannot be tested; "
+            "not fixed in 1.10: newer versions cannot be tested",
         ),
-        ("b", "1.0", "bad since 1.0, the oldest; not fixed in 1.0, the newest"),
+        ("b", "1.0", "bad since 1.0, the oldest version; not fixed in 1.0, the newest version"),
     ],
 )
 def test_the_answer_is_told_in_one_line(verdicts: str, bad: str, line: str) -> None:

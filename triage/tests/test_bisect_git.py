@@ -117,7 +117,7 @@ def test_source_that_is_not_built_is_searched_as_it_is(
     code, out, _ = ran(capsys, crash.id, *arguments)
     assert (code, json.loads(out)["first_bad"]) == (0, commits[3])
     code, _, err = ran(capsys, crash.id, "--git", str(checkout), "--good", "no-such-branch")
-    assert (code, "'no-such-branch' is no revision" in err) == (2, True)
+    assert (code, "'no-such-branch' is not a revision" in err) == (2, True)
     code, _, err = ran(capsys, crash.id, "--git", str(checkout), "--bad", commits[1])
     assert (code, "does not fail in" in err) == (2, True)
 

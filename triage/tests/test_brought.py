@@ -65,7 +65,7 @@ def test_a_sleeping_thread_does_not_name_an_abort():
     )
     assert "nap" not in name(text)
     assert "nap" in name(text.replace("Thread", "Current thread"))
-    assert "no stack" in doubt(read(text), text)
+    assert "stack of the crashed thread is missing" in doubt(read(text), text)
 
 
 @pytest.mark.parametrize(

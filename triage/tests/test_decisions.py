@@ -127,7 +127,7 @@ def test_a_moody_crash_is_flaky_and_the_reason_is_suspected(
     for _ in range(30):  # until some of the replays failed: what decides is drawn each time
         for crash in [item for item in crashes(home) if item.id != made_up.id] or [made_up]:
             told = farm.triage("verify", crash.id, "--times", "6").stdout
-        if f"flaky (it {reason}" in told:
+        if f"flaky (the result {reason}" in told:
             return
     raise AssertionError(told)
 
@@ -211,7 +211,7 @@ def test_a_person_overrules(farm: Farm, hunted: Path) -> None:
     fresh = Farm(farm.home.with_name("fresh"), farm.project)
     assert fresh.fuzz(*RUN).code == 1
     assert list(fresh.crashes) == [number.id]
-    assert f"{key.id} is back" in farm.triage("merge", number.id, "--undo").stdout
+    assert f"{key.id} is restored" in farm.triage("merge", number.id, "--undo").stdout
     for before in (number, key):  # with its own input and sightings
         after = load(home, before.id)
         assert (after.data, after.fingerprint) == (before.data, before.fingerprint)

@@ -143,7 +143,7 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
         (["--format", "pytest", "--state", "fixed"], "there is no crash to export as a test"),
         (["--format", "json", "-o", "absent/x.json"], "cannot be written: No such file"),
         (["--format", "json", "-o", "home"], "is a folder: name a file"),
-        (["--format", "pytest", "-o", os.devnull], "cannot be made: File exists"),
+        (["--format", "pytest", "-o", os.devnull], "cannot be created: File exists"),
         (["--format", "json", "--home", "/nowhere/at/all"], "cannot be read"),
     ):
         code, out, err = export(*args)

@@ -184,7 +184,7 @@ def test_markdown_shows_text_as_text() -> None:
         assert live not in html
     assert "&lt;script&gt;alert(1)&lt;/script&gt;" in html
     assert "www.evil" not in page.partition("\n## ")[0]
-    assert markdown.document([]) == "# Crashes\n\nNone.\n"
+    assert markdown.document([]) == "# Crashes\n\nNo crashes.\n"
 
 
 def test_json_is_read_back_without_loss(

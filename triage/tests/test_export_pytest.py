@@ -99,19 +99,22 @@ def test_the_farms_own_subjects_are_copied(
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
     """No machinery where none is needed: the file reads as if a person wrote it."""
     text = pytest_file(of(sighting("error")), registry)
-    assert len(text.splitlines()) < 70
+    assert len(text.splitlines()) < 100
     for told in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
         assert told in text
     for machinery in ("import sys", "importlib", "subprocess", "SOURCES"):
         assert machinery not in text
     names = [node.name for node in ast.parse(text).body if isinstance(node, ast.FunctionDef)]
-    assert names == [f"test_{of(sighting('error')).id.replace('-', '_')}", "reader", "check"]
+    test = f"test_{of(sighting('error')).id.replace('-', '_')}"
+    assert names == [test, "shown", "reader", "check"]
 
 
 def test_untrusted_text_stays_text(registry: Registry) -> None:
     """Neither a title nor an input can become code of the file."""
     evil = '"""\nimport os; os.abort()\n\'\'\' \\""" \\N{DIGIT ONE} \x1b[2J \udc80 {0} %s' + '"'
     titles = (evil, '"', "\\", 'ends in a "', '\\"' * 100, '"' * 200, "")
+    plain = ast.parse(pytest_file(of(sighting("error")), registry))
+    harmless = [type(node).__name__ for node in plain.body]
     inputs = (b'""";import os\n\\', b"\\" * 5000, bytes(range(256)) * 40, b"")
     for title, data in itertools.product(titles, inputs):
         failure = Failure("exception", title, title)
@@ -119,10 +122,7 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
         crash = dataclasses.replace(crash, example=dataclasses.replace(crash.example, title=title))
         tree = ast.parse(pytest_file(crash, registry))
         kinds = [type(node).__name__ for node in tree.body if not isinstance(node, ast.Import)]
-        assert kinds == [
-            *("Expr", "ImportFrom", "Assign", "FunctionDef", "ClassDef", "FunctionDef"),
-            "FunctionDef",
-        ]
+        assert kinds == harmless
 
 
 def test_however_the_code_is_split(
@@ -150,8 +150,8 @@ def test_what_cannot_become_a_test_is_told(
     """One line that names the crash, or the module that is in the way."""
     for part, told in (
         ("target", "target 'gone' was not found"),
-        ("check", "has no longer what frail:gone@frail==1.0 names"),
-        ("subject", "has no longer what frail:read@gone==1.0 names"),
+        ("check", "no longer has the check or subject of frail:gone@frail==1.0"),
+        ("subject", "no longer has the check or subject of frail:read@gone==1.0"),
     ):
         changes: dict[str, Any] = {part: "gone"}
         crash = of(dataclasses.replace(sighting("error"), **changes))
@@ -161,7 +161,7 @@ def test_what_cannot_become_a_test_is_told(
     lacks = Split("", check="from .rules import absent\n\ndef check(a, b):\n    absent()\n")
     bad = discover(write_splits(tmp_path, {"reads": reads, "lacks": lacks}, "probes_bad"))
     for name, told in (
-        ("reads", r"probes_bad\.reads\.check reads files that lie beside it \(__file__\)"),
+        ("reads", r"probes_bad\.reads\.check reads files from its own folder \(__file__\)"),
         ("lacks", r"needs 'absent', which the source of probes_bad\.lacks\.rules does not define"),
     ):
         with pytest.raises(FarmError, match=told):

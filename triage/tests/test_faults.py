@@ -85,7 +85,7 @@ def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
     assert bytes.fromhex(str(said["greedy"]["input"])).startswith(b"G")
     assert said["greedy"]["check"] == "read"
     assert said["silent"]["found"] is False
-    assert "1 of 2 faults found" in done.stderr
+    assert "1 of 2 injected bugs found" in done.stderr
 
 
 def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
@@ -98,14 +98,17 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
     assert farm.fuzz("replay", data, "lengths:read").code == 0
     exported = farm.triage("export", crash, "--format", "pytest")
     assert exported.code == 2
-    assert "planted fault greedy" in exported.stderr
+    assert "injected bug greedy" in exported.stderr
 
 
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
         (["faults", "nothing"], "has no bugs to inject"),
-        (["faults", "lengths", "--only", "x*"], "names no fault of lengths: greedy, silent"),
+        (
+            ["faults", "lengths", "--only", "x*"],
+            "matches no injected bug of lengths; choose from: greedy, silent",
+        ),
         (["faults", "lengths", "--executions", "0"], "--executions 0: give a number of at least 1"),
         (["run", "lengths", "--fault", "gready"], "did you mean greedy?"),
         (["run", "resp@redis-py==5.0.0", "--fault", "greedy"], "is for a reference subject"),

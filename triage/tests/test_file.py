@@ -106,7 +106,7 @@ def test_the_life_of_an_issue(desk: Desk) -> None:
     assert "**Seen 21 times** in 3 runs" in comment["body"]
 
     noted_trial(desk.home, crash, "5.0.2", 0, tries=2)
-    assert "2 of 3 clean replays" in desk.file()[1]
+    assert "2 of the 3 replays needed" in desk.file()[1]
     noted_trial(desk.home, crash, "5.0.2", 0, tries=3)
     assert desk.file()[1].startswith("close")
     issue = desk.hub.issues[1]
@@ -177,7 +177,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     left = [line.split()[1] for line in out.splitlines() if line.startswith("postpone")]
     assert len(left) == 3
     assert f"postponed because of --cap: {', '.join(left)}" in err
-    assert "2 new issues a day is the cap" in out
+    assert "the cap of 2 new issues in 24 hours is reached" in out
     assert len(desk.ours) == 2
     desk.file("--cap", "2")
     assert len(desk.ours) == 2
@@ -209,7 +209,7 @@ ESCAPE = Failure(
     "oracle", "fuzzfarm.targets.toolkit.oracles.Violation", about="root: a path escapes the root"
 )
 BORDERS = [
-    pytest.param({"failure": DEATH}, "died of SIGSEGV", id="native death"),
+    pytest.param({"failure": DEATH}, "crashed with SIGSEGV", id="native death"),
     pytest.param({"failure": ESCAPE}, "concerns a security boundary", id="path escape"),
     pytest.param({"target": "nowhere"}, "was not found", id="unknown target"),
     pytest.param({"check": "gone"}, "was not found", id="unknown check"),

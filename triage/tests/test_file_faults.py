@@ -108,7 +108,7 @@ def test_a_repository_that_takes_no_issues_says_so(desk: Desk) -> None:
     desk.hub.archived, desk.hub.has_issues = False, False
     assert "has its issues disabled" in desk.file()[2]
     desk.hub.has_issues, desk.hub.repo = True, "octo/other"
-    assert "octo/hello is not there" in desk.file()[2]
+    assert "octo/hello does not exist" in desk.file()[2]
 
 
 def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:

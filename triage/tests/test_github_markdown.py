@@ -116,5 +116,5 @@ def test_a_body_fits_whatever_the_input(size: int) -> None:
     assert len(text.encode()) < 62_000
     assert crash.example.sha256 in text
     assert crash.replay in text
-    assert ("only its first 1024 are shown" in text) == (size > body.MAX_BASE64_BYTES)
+    assert ("only the first 1024 bytes are shown" in text) == (size > body.MAX_BASE64_BYTES)
     assert len(body.title(crash)) <= 120

@@ -130,7 +130,7 @@ def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
         (404, "does not exist, or the token has no access to it"),
         (410, "issues are disabled"),
         (422, "title is too long"),
-        (451, "refused with 451"),
+        (451, "rejected the request with status 451"),
     ],
 )
 def test_a_refusal_is_one_clear_line_without_the_token(status: int, words: str) -> None:

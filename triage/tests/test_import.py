@@ -182,7 +182,7 @@ BAD_EXPORTS = {
         "a format that this version of fuzzfarm cannot read",
     ),
     "no crash": ('{"format": 1, "crashes": [3]}', "crash 1: TypeError"),
-    "empty": ('{"format": 1, "crashes": [{}]}', "crash 1: it lacks 'input'"),
+    "empty": ('{"format": 1, "crashes": [{}]}', "crash 1: the field 'input' is missing"),
     "not base64": ('{"format": 1, "crashes": [{"input": "*"}]}', "crash 1: Error"),
     "odd id": (
         '{"format": 1, "crashes": [{"input": "", "trace": "", "id": "../x"}]}',

@@ -89,7 +89,7 @@ def test_the_small_input_takes_the_place_of_the_first(
     assert all(item.state == "confirmed" for item in others if item.id != crash.id)
     # Progress is told as well, where the reduction takes longer than a second.
     rest = [line for line in err.splitlines() if not line.startswith(f"{len(data)} → ")]
-    said = {line.removeprefix("on the way: ") for line in rest}
+    said = {line.removeprefix("also found while minimizing: ") for line in rest}
     assert said == {item.id for item in others} - {crash.id}
 
 
@@ -186,7 +186,8 @@ def test_a_crash_that_does_not_fail_any_more_is_noted(
     finally:
         source.write_text(text, encoding="utf-8")
     assert (code, err) == (1, "")
-    assert "does not fail: 0 of 3 replays in clean processes; its input stays as it is" in out
+    assert "does not fail: 0 of 3 replays in fresh processes failed; the input of" in out
+    assert "bytes is unchanged" in out
     now = crashes.load(home, crash.id)
     assert (now.data, now.example.original_bytes, now.state) == (b"never", None, "flaky")
 
