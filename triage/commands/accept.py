@@ -29,11 +29,17 @@ from fuzzfarm.triage.text import safe
     "--upstream", default="", metavar="URL", help="Record the URL of the upstream bug report."
 )
 @click.option("--undo", is_flag=True, help="Withdraw the acceptance.")
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     crash_id: str, reason: str | None, upstream: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Record in the repository that a crash is known and tolerated, and keep its input.
+    """Mark a crash as known and tolerated.
+
+    The decision and the crash's input are stored in the repository.
 
     An accepted crash is still counted, but it does not make a run exit with code 1 and is not
     filed. Runs replay its input first, and report when it stops failing.

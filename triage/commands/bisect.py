@@ -65,11 +65,15 @@ class _Options:
     show_default=True,
     help="Stop the search after this many seconds.",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
-    """Find the versions of the subject's package that introduced and fixed a crash.
+    """Find the package versions that introduced and fixed a crash.
 
     The search covers all released versions and installs each tried version in its own environment.
     With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that

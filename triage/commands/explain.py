@@ -20,7 +20,11 @@ from fuzzfarm.triage.tracebacks.files import failure_in
 @click.command("explain")
 @click.argument("a", metavar="A", shell_complete=completion.crashes)
 @click.argument("b", metavar="B", shell_complete=completion.crashes)
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
     """Explain why A and B do or do not count as the same crash.

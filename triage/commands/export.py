@@ -44,7 +44,11 @@ STDOUT = pathlib.Path("-")
     multiple=True,
     help="Export only crashes in this state. May be repeated.",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     crash_ids: tuple[str, ...],
     form: str,
@@ -52,7 +56,9 @@ def command(
     states: tuple[str, ...],
     home: pathlib.Path | None,
 ) -> int:
-    """Export the named crashes, or all stored crashes, as tests or as a report.
+    """Export crashes as tests or as a report.
+
+    Without a CRASH-ID, all stored crashes are exported.
 
     The pytest format is a test that fails until the bug is fixed and needs only the subject and
     pytest. The json format holds all data, and `triage import` reads it. The sarif format is SARIF

@@ -117,10 +117,14 @@ class Request:
     default=1.0,
     help="Wait this many seconds between two writes (default: 1).",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(**given: Any) -> int:
-    """File one GitHub issue for each crash, and update it when the crash occurs again.
+    """File one GitHub issue for each crash, and keep it up to date.
 
     An issue is closed after a fixed version passes enough replays, and reopened if the bug returns.
     It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as not planned. If

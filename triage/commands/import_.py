@@ -49,7 +49,11 @@ ABANDONED_AFTER_S = 24 * 3600.0
     show_default=True,
     help="Extract at most this many MiB from all archives together.",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
@@ -59,7 +63,7 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Import crashes from other state directories, exports or other fuzzers.
+    """Import crashes from other machines or other fuzzers.
 
     Each PATH is a state directory, a crash folder, a zip or tar archive of either, a JSON export,
     or crash files of libFuzzer, atheris, ClusterFuzz or AFL. The type is detected automatically,

@@ -21,9 +21,13 @@ from fuzzfarm.triage.text import safe
 @click.argument(
     "crash_ids", nargs=-1, required=True, metavar="CRASH-ID...", shell_complete=completion.crashes
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
-    """Store the smallest input of each crash in the repository, as a regression test.
+    """Store crash inputs in the repository as regression tests.
 
     Every later run of the crash's check replays the input first, on any subject. The contract test
     also replays it.

@@ -25,10 +25,14 @@ from fuzzfarm.triage.text import line, safe
     help="List only crashes of the targets that match GLOB.",
 )
 @click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
-    """List the stored crashes, each with the command that replays it.
+    """List the stored crashes, each with its replay command.
 
     Crashes that are probably the same bug are reported on stderr. Damaged crash folders are also
     reported there, and make the exit code 2.

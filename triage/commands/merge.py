@@ -24,7 +24,11 @@ from fuzzfarm.triage.text import safe
 @click.argument("others", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
 @click.option("--reason", default="", help="Record this reason with the decision.")
 @click.option("--undo", is_flag=True, help="Undo the merges of the given crash.")
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     into: str, others: tuple[str, ...], reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:

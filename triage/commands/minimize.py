@@ -41,7 +41,11 @@ PRINT_EVERY_S = 1.0
     type=int,
     help="Run this many processes in parallel (default: the number of cores).",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
@@ -51,7 +55,7 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Reduce a crash's input to the smallest one that still fails in the same way.
+    """Reduce a crash's input while it fails in the same way.
 
     The input runs on the version in which the crash was found. At the time limit or on Ctrl-C, the
     smallest input so far is saved, and the next call continues from it.

@@ -20,10 +20,14 @@ from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
 @click.command("show")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(crash_id: str, home: pathlib.Path | None, as_json: bool) -> None:
-    """Show the details of a crash: what failed and where, its history, stack and input.
+    """Show a crash's explanation, history, stack and input.
 
     CRASH-ID may be any unique prefix of the ID.
     """

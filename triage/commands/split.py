@@ -28,11 +28,17 @@ from fuzzfarm.triage.text import safe
 )
 @click.option("--reason", default="", help="Record this reason with the decision.")
 @click.option("--undo", is_flag=True, help="Undo all splits of this crash.")
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     crash_id: str, where: str | None, reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Split off the occurrences of a crash whose message or stack contains TEXT as a new crash.
+    """Split a crash that covers two different bugs.
+
+    The occurrences whose message or stack contains TEXT become a separate crash.
 
     The decision is stored in the repository. Of the earlier occurrences, only the stored example is
     known in full, so all earlier counts go to the crash that this example belongs to.

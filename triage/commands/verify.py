@@ -32,7 +32,11 @@ from fuzzfarm.triage.verification import Verified, verify
     metavar="SELECTION",
     help="Replay on this selection instead, such as resp:parse@redis-py==8.1.0.",
 )
-@click.option("--home", type=pathlib.Path, help="Use this state directory (default: .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 @click.option(
     "--json", "as_json", is_flag=True, help="Print one JSON object for each crash and version."
 )
