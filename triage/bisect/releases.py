@@ -1,4 +1,4 @@
-"""The released versions of a package, from wherever uv would install it."""
+"""Lists the released versions of a package on the package indexes that uv would install from."""
 
 from __future__ import annotations
 
@@ -23,8 +23,10 @@ ASK_TIMEOUT_S = 60.0
 
 
 def released(package: str) -> tuple[Version, ...]:
-    """Versions that have a file for this Python and were not yanked, oldest first, pre-releases
-    included. MissingError when the index cannot be read or knows none."""
+    """Return the versions that have a file for this Python and were not yanked, oldest first.
+
+    Pre-releases are included. Raise MissingError if the index cannot be read or lists no version.
+    """
     return tuple(sorted({Version(text) for text in _listed(package)}))
 
 
@@ -44,36 +46,36 @@ def _listed(package: str) -> set[str]:
     addresses = [*addresses[1:], *addresses[:1]] if own is None else [own.url]  # uv's order
     if not addresses and not links:
         raise MissingError(
-            f"uv is set up without a package index, so that no versions of {package} are known: "
+            f"uv is configured without a package index, so no versions of {package} are known: "
             "unset UV_NO_INDEX, or search revisions of a checkout with --git PATH"
         )
-    said = _Said()
+    output = _LastWarning()
     logger = logging.getLogger("unearth")
-    logger.addHandler(said)
+    logger.addHandler(output)
     propagate, logger.propagate = logger.propagate, False
     try:
         found = _searched(package, [indexes.with_login(url, environ) for url in addresses], links)
     except (httpx2.HTTPError, OSError, ValueError) as error:
         raise MissingError(
             f"the released versions of {package} cannot be listed: {_redacted(str(error))}: "
-            "try again, or look at uv's settings of package indexes"
+            "try again, or check uv's package index settings"
         ) from error
     finally:
-        logger.removeHandler(said)
+        logger.removeHandler(output)
         logger.propagate = propagate
     if not found:
-        reason = f" ({_redacted(said.last)})" if said.last else ""
+        reason = f" ({_redacted(output.last)})" if output.last else ""
         raise MissingError(
-            f"no released versions of {package} are known{reason}: is it on the package index "
-            "that uv uses? --git PATH searches revisions of a checkout"
+            f"no released versions of {package} are known{reason}: check that it is on the "
+            "package index that uv uses, or search a checkout with --git PATH"
         )
     return found
 
 
 def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
-    """Versions on the first index that has the package, as uv chooses, and behind the links.
+    """Return the versions on the first index that has the package, and those at the find-links.
 
-    MissingError when an index before that one refuses: uv would not go past it either.
+    Raise MissingError if an earlier index rejects the login, because uv would stop there too.
     """
     from unearth import PackageFinder
     from unearth.auth import MultiDomainBasicAuth
@@ -87,7 +89,7 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
         def note(response: httpx2.Response, refused: list[int] = refused) -> None:
             refused += [response.status_code] if response.status_code in (401, 403) else []
 
-        # Nobody may sit at the terminal, if there is one: what is not configured is an error.
+        # Never prompt for a login: the command may run unattended.
         login = MultiDomainBasicAuth(prompting=False, index_urls=[address] if address else [])
         with PyPIClient(auth=login, event_hooks={"response": [note]}) as client:
             finder = PackageFinder(
@@ -100,21 +102,21 @@ def _searched(package: str, addresses: list[str], links: list[str]) -> set[str]:
         if found and not in_all:
             break
         if refused and not items:
-            raise MissingError(_closed(address, refused[-1]))
+            raise MissingError(_login_error(address, refused[-1]))
     return found
 
 
-def _closed(address: str, status: int) -> str:
-    """What to do about an index that wants another login, or any."""
+def _login_error(address: str, status: int) -> str:
+    """Return the error message for an index that rejects the login or requires one."""
     return (
-        f"the package index {_redacted(address)} refuses the login of uv's settings, or has none "
-        f"there ({status}): set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD for the index "
+        f"the package index {_redacted(address)} requires a login, or rejects the configured one "
+        f"(HTTP {status}): set UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD for the index "
         "called NAME, or add its host to ~/.netrc"
     )
 
 
-class _Said(logging.Handler):
-    """Keeps the last warning instead of printing it: it explains why nothing was found."""
+class _LastWarning(logging.Handler):
+    """A log handler that keeps the last warning, which explains why no version was found."""
 
     last = ""
 
@@ -124,29 +126,28 @@ class _Said(logging.Handler):
 
 
 def _configured(environ: dict[str, str]) -> str:
-    """What uv says of its own settings, as lines of a requirements file."""
+    """Return uv's index settings, as the lines of a requirements file."""
     command = [find_uv(), "pip", "compile", "--quiet", "--no-header", "--no-deps"]
     done = subprocess.run(
         [*command, "--emit-index-url", "--emit-find-links", "-"],
         input="",
         env=environ,
-        cwd="/",  # what the project says is in the variables
+        cwd="/",  # the project's settings are already in the environment variables
         capture_output=True,
         text=True,
         timeout=ASK_TIMEOUT_S,
         check=False,
     )
     if done.returncode != 0:
-        said = _redacted(done.stderr.strip().replace("\n", ": "))
-        raise MissingError(f"uv does not say where it finds packages: {said}: correct its settings")
+        output = _redacted(done.stderr.strip().replace("\n", ": "))
+        raise MissingError(f"uv could not list its package indexes: {output}: correct its settings")
     return done.stdout
 
 
 def sources(lines: str) -> tuple[list[str], list[str]]:
-    """Addresses of indexes, the default one first, and of folders or pages with files, from uv's
-    lines of settings.
+    """Parse uv's index settings into index URLs (the default first) and find-links URLs.
 
-    What the environment switches off (`UV_NO_INDEX`) uv does not say: it is left out here.
+    uv's output does not reflect `UV_NO_INDEX`, so this function applies that variable itself.
     """
     found: list[str] = []
     links: list[str] = []
@@ -155,18 +156,18 @@ def sources(lines: str) -> tuple[list[str], list[str]]:
         if option in ("--index-url", "--extra-index-url"):
             found.append(value.strip())
         elif option in ("--find-links", "-f"):
-            links += [_place(item) for item in shlex.split(value)]
+            links += [_as_url(item) for item in shlex.split(value)]
     if os.environ.get("UV_NO_INDEX", "").lower() in ("1", "true", "yes", "on"):
         found.clear()
     return found, links
 
 
-def _place(text: str) -> str:
+def _as_url(text: str) -> str:
     return text if "://" in text else pathlib.Path(text).expanduser().absolute().as_uri()
 
 
 def _redacted(text: str) -> str:
-    """Without what an address may carry before its `@`."""
+    """Return the text with the login removed from every URL in it."""
     words = (
         f"{word[: word.index('://') + 3]}…{word[word.rindex('@') :]}"
         if "://" in word and "@" in word

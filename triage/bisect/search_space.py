@@ -1,4 +1,4 @@
-"""What is searched: the released versions of a crash's package, or the revisions of a checkout."""
+"""The versions to bisect: the releases of a crash's package, or the revisions of a checkout."""
 
 from __future__ import annotations
 
@@ -30,16 +30,20 @@ from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
 from fuzzfarm.triage.bisect.version_cache import Ledger, open_ledger
 
 SHORT = 12
-"""Digits of a commit that are shown and kept."""
+"""The number of hex digits of a commit hash that are shown."""
 Given = tuple[str | None, str | None, bool]
-"""`--good`, `--bad`, `--pre`."""
+"""The values of `--good`, `--bad` and `--pre`."""
 Make = Callable[[str, float], Environment]
-"""The environment of a version, made within so many seconds; MissingError when it cannot be."""
+"""A function that builds a version's environment within a limit in seconds, or raises
+MissingError."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ground:
-    """Names of versions, oldest first; `bad` is where the search begins (None: find one)."""
+    """The versions to bisect, oldest first, and the means to test them.
+
+    The search starts at `bad`. If `bad` is None, the search first looks for a bad version.
+    """
 
     over: str
     noun: str
@@ -47,43 +51,45 @@ class Ground:
     good: str | None
     bad: str | None
     look: Callable[[str, float], Attempt]
-    """What a version shows, at most until a moment of the monotonic clock; else `OutOfTime`."""
+    """A function that tests a version. It raises `OutOfTime` at the given monotonic deadline."""
     ledger: Ledger
     written: Callable[[str], str] = str
     opened: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
 
-    def search(self, deadline_s: float, say: Callable[[str], None]) -> Course:
-        """Search until `deadline_s` (monotonic); says what each version shows."""
+    def search(self, deadline_s: float, report: Callable[[str], None]) -> Course:
+        """Search until the monotonic time `deadline_s`, and report each version's verdict."""
         known = self.ledger.read()
 
         def look(name: str) -> Attempt:
             if name in known:
-                _say(say, self.written(name), known[name], "known")
+                _report_verdict(report, self.written(name), known[name], "known")
                 return known[name]
             began_s = time.monotonic()
             if began_s >= deadline_s:
                 raise OutOfTime
             seen = self.look(name, deadline_s)
             self.ledger.write(name, seen)
-            _say(say, self.written(name), seen, f"{time.monotonic() - began_s:.1f} s")
+            _report_verdict(report, self.written(name), seen, f"{time.monotonic() - began_s:.1f} s")
             return seen
 
         with self.opened():
             return follow(self.names, self.bad, self.good, look)
 
 
-def _say(say: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
-    say(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
+def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
+    report(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
 
 
 def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Ground:
-    """The released versions of the crash's package. FarmError when it has none, or `--good` or
-    `--bad` is none of them."""
+    """Return the released versions of the crash's package.
+
+    Raise FarmError if the subject has no package, or if `--good` or `--bad` is not a release of it.
+    """
     selected, found = _selected(crash, registry)
     package = selected.subject.package
     if package is None:
         raise FarmError(
-            f"{crash.id}: subject {selected.subject_name} comes from no package, so it has no "
+            f"{crash.id}: subject {selected.subject_name} is not from a package, so it has no "
             "released versions: name a checkout of it with --git PATH"
         )
     everything = released(package)
@@ -102,7 +108,8 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
         except MissingError:
             if with_ or requirements.installed(package) != name:
                 raise
-            return Environment(pathlib.Path(sys.executable), name)  # the farm has it beside it
+            # This version is installed with fuzzfarm.
+            return Environment(pathlib.Path(sys.executable), name)
 
     over = f"package {package}"
     return Ground(
@@ -125,28 +132,31 @@ def _released(text: str | None, package: str, known: tuple[Version, ...]) -> Ver
     names = [str(version) for version in known]
     near = difflib.get_close_matches(text, names, n=3, cutoff=0.3) or names[-3:]
     raise FarmError(
-        f"{text!r} is no released version of {package} that this Python can run: "
-        f"nearest are {', '.join(near)}"
+        f"{text!r} is not a released version of {package} that this Python can run: the closest "
+        f"are {', '.join(near)}"
     )
 
 
 def of_checkout(
     home: Home, crash: Crash, registry: Registry, git: pathlib.Path, given: Given
 ) -> Ground:
-    """The revisions of the checkout `git`. FarmError when it is none, or `--good` or `--bad` is no
-    revision of its line."""
+    """Return the revisions of the checkout at `git`.
+
+    Raise FarmError if the path is not a checkout, or if `--good` or `--bad` is not a usable
+    revision.
+    """
     selected, found = _selected(crash, registry)
     good, bad, pre = given
     if pre:
-        raise FarmError("--pre is for released versions: leave it out with --git")
+        raise FarmError("--pre applies only to released versions: omit it with --git")
     checkout = Revisions(git)
     start = None if bad is None else checkout.commit(bad)
     if start is not None and start not in checkout.commits:
-        checkout = Revisions(git, start)  # a line of its own, e.g. another branch
+        checkout = Revisions(git, start)  # for example, on another branch
     before = None if good is None else checkout.commit(good)
     if before is not None and before not in checkout.commits:
         raise FarmError(
-            f"--good {good} is not on the line of first parents that leads to {bad or 'HEAD'}: "
+            f"--good {good} is not in the first-parent history of {bad or 'HEAD'}: "
             f"name an ancestor, e.g. {bad or 'HEAD'}~10"
         )
     if start is None and found and selected.subject.package:
@@ -187,16 +197,19 @@ def of_checkout(
 
 
 def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
-    """What the crash failed on, without its version, and that version."""
+    """Return the selection that the crash failed on, and separately its pinned version."""
     text, _, version = crash.example.selection.partition("==")
     items = select([text], registry)
     if len(items) != 1:
-        raise FarmError(f"{text} means {', '.join(item.name for item in items)}: one is needed")
+        raise FarmError(
+            f"{text} selects {', '.join(item.name for item in items)}, but bisecting needs "
+            "exactly one check and subject"
+        )
     item = items[0]
     if item.subject.package is None and item.found.built_in:
         raise FarmError(
-            f"{crash.id}: subject {item.subject_name} is part of the farm itself, which has no "
-            "versions to search: only a subject of your own, or one from a package, has"
+            f"{crash.id}: subject {item.subject_name} is built into fuzzfarm and has no versions "
+            "to search: only your own subjects and those from packages can be bisected"
         )
     line = requirements.complaint(item, pinned=True)
     if line is not None:
@@ -207,7 +220,7 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
 def _looking(
     home: Home, crash: Crash, selected: Selected, make: Make
 ) -> Callable[[str, float], Attempt]:
-    """Make the environment of a version and run the crash's input there."""
+    """Return a function that builds a version's environment and runs the crash's input in it."""
 
     def look(name: str, deadline_s: float) -> Attempt:
         left_s = max(1.0, deadline_s - time.monotonic())

@@ -1,4 +1,4 @@
-"""`triage bisect`: which version a crash came with, and which one fixed it."""
+"""`triage bisect`: finds the versions that introduced and fixed a crash."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from fuzzfarm.triage.text import safe
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Asked:
-    """The options as given."""
+class _Options:
+    """The options of the command."""
 
     git: pathlib.Path | None
     good: str | None
@@ -40,22 +40,48 @@ class _Asked:
 
 @click.command("bisect")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--git", type=pathlib.Path, metavar="PATH", help="Search a checkout's revisions.")
-@click.option("--good", metavar="VERSION", help="A version (or revision) without the bug.")
-@click.option("--bad", metavar="VERSION", help="One with it (default: where it was found).")
+@click.option(
+    "--git",
+    type=pathlib.Path,
+    metavar="PATH",
+    help="Search the commits of the git checkout at PATH instead of releases.",
+)
+@click.option(
+    "--good",
+    metavar="VERSION",
+    help="Try this version or revision early, as one known not to have the bug.",
+)
+@click.option(
+    "--bad",
+    metavar="VERSION",
+    help="Start from this version or revision, which has the bug (default: the version in which "
+    "the crash was found).",
+)
 @click.option("--pre", is_flag=True, help="Also try pre-releases.")
-@click.option("--seconds", type=SECONDS, default=900.0, show_default=True, help="Time limit.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=900.0,
+    show_default=True,
+    help="Stop the search after this many seconds.",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
-    """Find the first bad version of the subject's package, and the one that fixed the crash.
+    """Find the package versions that introduced and fixed a crash.
 
-    Searches all released versions, each in an environment of its own; with --git the revisions of
-    a checkout along first parents, up to --bad or HEAD. What cannot be installed is skipped. Run
-    it again to go on after the time limit. Exit 1 when time was too short, else 0.
+    The search covers all released versions and installs each tried version in its own environment.
+    With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that
+    cannot be installed are skipped.
+
+    Exits with code 1 if the time limit stops the search. Run the command again to continue it.
     """
-    asked = _Asked(**options)
+    asked = _Options(**options)
     if not asked.seconds > 0:
         raise FarmError(f"--seconds {asked.seconds:g}: give a number above 0")
     store = open_home(asked.home or default_root())
@@ -78,47 +104,50 @@ def command(crash_id: str, **options: Any) -> int:
                 known, bisections={**known.bisections, ground.over: fact}
             ),
         )
-    _tell(crash, ground, answer, asked, now_s)
+    _print_result(crash, ground, answer, asked, now_s)
     return 0 if course.finished else 1
 
 
-def _answer(crash: Crash, ground: Ground, course: Course, asked: _Asked) -> Answer:
-    """FarmError when what was given, or what is stored, does not hold."""
+def _answer(crash: Crash, ground: Ground, course: Course, asked: _Options) -> Answer:
+    """Return the result; raise FarmError if no version is bad, or if `--good` is bad."""
     if course.start is None:
         raise FarmError(_not_bad(crash, ground, course))
     good = ground.good
     if good is not None and good in course.named(Verdict.BAD):
         raise FarmError(
-            f"--good {asked.good}: {crash.id} fails there as well: name another, or leave it out"
+            f"--good {asked.good}: {crash.id} fails in that version too: name another version, or "
+            "omit --good"
         )
     return Answer(course, ground.noun, ground.written)
 
 
 def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
     if not course.seen:
-        return f"{ground.noun}: no time to try even one: give more with --seconds"
+        return f"the time ran out before any of the {ground.noun} was tried: raise --seconds"
     if not course.finished:
         return (
-            f"{crash.id} failed in none of {len(course.seen)} {ground.noun} that there was time to "
-            "try: run it again to go on, or give one where it fails with --bad"
+            f"{crash.id} failed in none of the {len(course.seen)} {ground.noun} tried before the "
+            "time limit: run the command again to continue, or name a failing version with --bad"
         )
     at, attempt = next(iter(course.seen.items()))
     name = ground.written(course.names[at])
     if ground.bad is None:
         return (
-            f"{crash.id} fails in none of {len(course.seen)} {ground.noun} that were tried back "
-            f"from {name}: give one where it does with --bad"
+            f"{crash.id} fails in none of the {len(course.seen)} {ground.noun} that were tried, "
+            f"going back from {name}: name a failing version with --bad"
         )
     if attempt.verdict is Verdict.SKIP:
-        return f"{name} cannot be tried: {attempt.note}; give another one that fails with --bad"
+        return f"{name} cannot be tested: {attempt.note}; name another failing version with --bad"
     again = f" ({attempt.note})" if attempt.note else ""
     return (
-        f"{crash.id} does not fail in {name} when tried again{again}: see `triage verify "
-        f"{crash.id}`, or give a version that fails with --bad"
+        f"{crash.id} does not fail in {name} when it is replayed{again}: see `triage verify "
+        f"{crash.id}`, or name a failing version with --bad"
     )
 
 
-def _tell(crash: Crash, ground: Ground, answer: Answer, asked: _Asked, now_s: float) -> None:
+def _print_result(
+    crash: Crash, ground: Ground, answer: Answer, asked: _Options, now_s: float
+) -> None:
     if asked.as_json:
         record = {"crash": crash.id, "over": ground.over, **answer.record(now_s)}
         click.echo(json.dumps(record, indent=1))
@@ -127,4 +156,6 @@ def _tell(crash: Crash, ground: Ground, answer: Answer, asked: _Asked, now_s: fl
     for line in answer.lines():
         click.echo(f"  {safe(line)}")
     if not answer.course.finished:
-        click.echo(f"  out of time after {asked.seconds:g} s: the same command goes on from here")
+        click.echo(
+            f"  out of time after {asked.seconds:g} s: run the same command again to continue"
+        )

@@ -1,4 +1,4 @@
-"""`triage list`: all stored crashes, one line each, the latest last."""
+"""`triage list`: prints one line for each stored crash, the most recently seen last."""
 
 from __future__ import annotations
 
@@ -18,15 +18,26 @@ from fuzzfarm.triage.text import line, safe
 
 
 @click.command("list")
-@click.option("--target", default="*", metavar="GLOB", help="Only crashes of these targets.")
-@click.option("--state", type=click.Choice(STATES), help="Only crashes in this state.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--target",
+    default="*",
+    metavar="GLOB",
+    help="List only crashes of the targets that match GLOB.",
+)
+@click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
-    """List what was found; each line ends with the command that replays it.
+    """List the stored crashes, each with its replay command.
 
-    With --json: {"crashes": […], "alike": […], "problems": […]}. Crashes that are probably one bug
-    are named on stderr; so is what cannot be read, and the exit code is then 2.
+    Crashes that are probably the same bug are reported on stderr. Damaged crash folders are also
+    reported there, and make the exit code 2.
+
+    With --json, the output is {"crashes": […], "alike": […], "problems": […]}.
     """
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)
@@ -57,6 +68,6 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
     damaged_folders.tell(problems)
     if not chosen and not as_json:
-        others = f" ({len(known)} others)" if known else ""
-        click.echo(f"no such crashes in {store.root}{others}", err=True)
+        others = f" ({len(known)} did not match)" if known else ""
+        click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()

@@ -1,4 +1,4 @@
-"""`triage verify`: whether crashes still fail, in clean processes."""
+"""`triage verify`: replays crashes in fresh processes to see whether they still fail."""
 
 from __future__ import annotations
 
@@ -23,11 +23,23 @@ from fuzzfarm.triage.verification import Verified, verify
 
 @click.command("verify")
 @click.argument("crash_ids", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
-@click.option("--all", "everything", is_flag=True, help="All crashes of the home.")
-@click.option("--times", type=int, default=10, show_default=True, help="Replays of each.")
-@click.option("--on", metavar="SELECTION", help="On this instead: resp:parse@redis-py==8.1.0.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object per trial, for programs.")
+@click.option("--all", "everything", is_flag=True, help="Verify all stored crashes.")
+@click.option(
+    "--times", type=int, default=10, show_default=True, help="Replay each crash this many times."
+)
+@click.option(
+    "--on",
+    metavar="SELECTION",
+    help="Replay on this selection instead, such as resp:parse@redis-py==8.1.0.",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print one JSON object for each crash and version."
+)
 @no_sandbox
 def command(
     crash_ids: tuple[str, ...],
@@ -37,15 +49,17 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Replay each crash on the version it was found on, and on the installed one if that differs.
+    """Replay crashes in fresh processes and update their states.
 
-    The outcome becomes part of the crash: confirmed, flaky (k of n, and the suspected reason),
-    fixed, or regressed. Exit 1 when one regressed, 3 when one could not be tried.
+    Each crash runs on the version in which it was found, and also on the installed version if that
+    differs. Its state becomes confirmed, flaky (with the suspected reason), fixed or regressed.
+
+    Exits with code 1 if a crash regressed, and with code 3 if a crash could not be replayed.
     """
     if times < 1:
-        raise FarmError(f"--times {times}: give a number from 1 up")
+        raise FarmError(f"--times {times}: give a number of at least 1")
     if bool(crash_ids) == everything:
-        raise FarmError("name crashes, or say --all: triage verify crash-123; `triage list` shows")
+        raise FarmError("give either crash IDs (see `triage list`) or --all, but not both")
     store = open_home(home or default_root())
     registry = discover()
     chosen = (
@@ -70,8 +84,11 @@ def command(
 
 
 def _selections(crash: Crash) -> list[str | None]:
-    """Selections of the crash: as it was found, and without the pin, which means what is installed
-    now."""
+    """Return the selections to replay on.
+
+    None stands for the selection that the crash was found on. The unpinned selection is added if
+    another version is installed.
+    """
     from fuzzfarm.targets.discovery.requirements import installed
 
     unpinned, _, version = crash.example.selection.partition("==")
@@ -83,7 +100,7 @@ def _line(done: Verified) -> str:
     trial, crash = done.trial, done.crash
     version = f" on {trial.version}" if trial.version else ""
     why = f" ({trial.reason})" if trial.reason and crash.state == "flaky" else ""
-    others = f"; the same input shows {', '.join(done.others)}" if done.others else ""
+    others = f"; the same input also triggers {', '.join(done.others)}" if done.others else ""
     return (
         f"{crash.id}  {crash.state}{why}: {trial.failed} of {trial.tries} replays failed{version}"
         f"{others}  {safe(crash.title)}"

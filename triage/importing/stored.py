@@ -1,4 +1,4 @@
-"""Reads what other homes hold: crashes, journals of runs, inputs of the corpus."""
+"""Reads the crashes, event logs and corpus inputs of other state directories and of exports."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 
 MAX_EXPORT_BYTES = 32 << 20
-"""A larger export is refused: a home, or a zip of it, is read crash by crash."""
+"""The size limit of a JSON export. A state directory has none, as it is read crash by crash."""
 ATTEMPTS = 3
-"""A crash that changes while it is read is read again so often."""
+"""The number of attempts to read a crash, which may be rewritten while it is read."""
 
 
 def crash(files: Mapping[str, Entry], label: str) -> Crash | Refused:
-    """The crash in a folder of another home, given its files by name; its links not followed."""
+    """Read a crash from the files of its folder, without following links."""
     problem: Crash | Refused = Refused(label, "no crash")
     for _ in range(ATTEMPTS):
         try:
@@ -49,11 +49,11 @@ def _content(name: str, entry: Entry) -> bytes:
     except RefusedError as error:
         if name in ("crash.json", "input"):
             raise RefusedError(f"{name}: {error}") from error
-        return b""  # a crash is one without its trace; `input.next` may have become `input`
+        return b""  # the trace is optional, and `input.next` may have become `input`
 
 
 def _folder_name(files: Mapping[str, Entry], content: Mapping[str, bytes]) -> str:
-    """The id by which the crash was kept, also when its folder was given another name."""
+    """Return the ID that the crash was stored under, even if its folder was renamed."""
     for entry in files.values():
         name = entry.name.rpartition("/")[0].rpartition("/")[2]
         if CRASH_FOLDER.fullmatch(name):
@@ -63,15 +63,15 @@ def _folder_name(files: Mapping[str, Entry], content: Mapping[str, bytes]) -> st
 
 
 def _read(content: Mapping[str, bytes], name: str, label: str) -> Crash | Refused:
-    """The crash that these files would be in a folder of that name."""
+    """Parse the contents of a crash folder that is called `name`."""
     found = crash_folder.parse(name, content)
     if isinstance(found, Crash):
-        return merge(found, found)  # every list in its order, whoever wrote it
+        return merge(found, found)  # merging with itself sorts every list
     return Refused(label, found.reason)
 
 
 def exported(entry: Entry) -> Iterator[Crash | Refused] | None:
-    """The crashes in a file of `triage export --format json`; None when it is something else."""
+    """Return the crashes in a `triage export --format json` file; None for any other file."""
     try:
         record = json.loads(entry.content(MAX_EXPORT_BYTES))
     except (RefusedError, ValueError, RecursionError) as error:
@@ -81,7 +81,13 @@ def exported(entry: Entry) -> Iterator[Crash | Refused] | None:
         return None
     crashes = record["crashes"]
     if record["format"] != 1 or not isinstance(crashes, list):
-        return iter([Refused(entry.label, "an export of a form that this version does not know")])
+        return iter(
+            [
+                Refused(
+                    entry.label, "an export in a format that this version of fuzzfarm cannot read"
+                )
+            ]
+        )
     return (
         _of_record(item, f"{entry.label}, crash {number}") for number, item in enumerate(crashes, 1)
     )
@@ -94,10 +100,10 @@ def _of_record(record: Any, label: str) -> Crash | Refused:
         trace = str(facts.pop("trace")).encode("utf-8", "backslashreplace")
         name = str(facts["id"])
         if not CRASH_FOLDER.fullmatch(name):
-            raise ValueError("its id is none")
+            raise ValueError("the crash ID is invalid")
         text = json.dumps(facts).encode("ascii")
     except KeyError as error:
-        return Refused(label, f"it lacks {error}")
+        return Refused(label, f"the field {error} is missing")
     except (ValueError, TypeError, RecursionError) as error:
         return Refused(label, _reason(error))
     content = {"crash.json": text, "input": data, "trace.txt": trace}
@@ -118,7 +124,7 @@ def _reason(error: Exception) -> str:
 
 
 def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
-    """Store a run's journal unless it is known; whether it was new. One that grew is replaced."""
+    """Store a run's event log if it is new or has grown, and return whether it was stored."""
     path = home.run(run) / JOURNAL
     try:
         text = _masked(entry.content())
@@ -131,7 +137,7 @@ def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
         return True
     if known.startswith(text):
         return False
-    return Refused(entry.label, f"it is another journal of run {run} than the one that is kept")
+    return Refused(entry.label, f"differs from the stored event log of run {run}")
 
 
 def _masked(journal: bytes) -> bytes:
@@ -143,7 +149,7 @@ def _masked(journal: bytes) -> bytes:
 
 
 def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
-    """Store an input of a corpus unless it is known; whether it was new."""
+    """Store a corpus input unless it is already there, and return whether it was new."""
     target, check, sha256, entry = kept
     path = home.corpus(target, check) / sha256
     if path.exists():
@@ -153,7 +159,7 @@ def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
     except RefusedError as error:
         return Refused(entry.label, str(error))
     if hashlib.sha256(data).hexdigest() != sha256:
-        return Refused(entry.label, "its content does not fit its name")
+        return Refused(entry.label, "its content does not match the sha256 in its name")
     if found := masking.current().in_input(data):
         return Refused(entry.label, f"it contains the value of {found[0].variable}")
     return keep(path, data)
