@@ -1,1 +1,1 @@
-"""The farm as a step of somebody's CI: what `action.yml` runs."""
+"""The implementation of the GitHub Action that `action.yml` defines."""

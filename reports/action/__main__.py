@@ -1,4 +1,4 @@
-"""`python -m fuzzfarm.reports.action [earlier]`: a step of `action.yml`."""
+"""Entry point for the steps of `action.yml`: `python -m fuzzfarm.reports.action [earlier]`."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def main(arguments: list[str]) -> int:
-    """Run a step. How a hunt or gate ended is one of its outputs: later steps keep what it found,
-    and fail last."""
+    """Run one step of the action and return 0.
+
+    The real exit code goes into the step's `code` output, so that later steps can save the results
+    before the last step fails the job.
+    """
     try:
         masking.begin()
         asked = read(os.environ)

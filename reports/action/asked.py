@@ -1,4 +1,4 @@
-"""Wishes of a workflow: inputs of the action, and where it runs."""
+"""The inputs of the action and the folders that it works in."""
 
 from __future__ import annotations
 
@@ -15,51 +15,54 @@ from fuzzfarm.targets.support.errors import FarmError
 
 MODES: Final = ("auto", "hunt", "gate", "merge", "publish")
 PULL_REQUESTS: Final = frozenset({"pull_request", "pull_request_target", "merge_group"})
-"""Events for whose changes the gate is."""
+"""GitHub events for which mode `auto` runs the gate."""
 INPUT: Final = "FUZZFARM_"
-"""Beginning of the variables by which `action.yml` hands on its inputs."""
+"""Prefix of the environment variables through which `action.yml` passes its inputs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Asked:
-    """The inputs, read."""
+    """The parsed inputs of the action."""
 
     select: tuple[str, ...]
-    """Words of the selection; empty: all that the project offers."""
+    """Selection arguments for `fuzz run` or `fuzz gate`.
+
+    An empty tuple selects the whole project.
+    """
     mode: str
     """One of `MODES`, but not `auto`."""
     minutes: float | None
-    """Budget of a hunt; None: it ends by itself."""
+    """Time budget of a fuzzing run, or None to pass no `--minutes` option."""
     corpus: str
-    """`cache`, `artifact`, `none`, or the place that `fuzz corpus` takes."""
+    """`cache`, `artifact`, `none`, or a corpus remote that `fuzz corpus` accepts."""
     name: str
-    """Name that corpus and artifacts have."""
+    """Name that identifies this job's cache entries and artifacts."""
     folder: pathlib.Path
-    """Folder of this run, outside of the checkout."""
+    """Working folder of this run, outside the checkout."""
 
     @property
     def home(self) -> pathlib.Path:
-        """The farm's state."""
+        """The state directory."""
         return self.folder / "home"
 
     @property
     def kept(self) -> pathlib.Path:
-        """Folder that outlives the machine, by cache or artifact."""
+        """Folder that is saved for the next run, in a cache entry or an artifact."""
         return self.folder / "kept"
 
     @property
     def arrived(self) -> pathlib.Path:
-        """Uploads of the other jobs of this run, a folder for each artifact."""
+        """Folder with the downloaded artifacts of this run's other jobs, one subfolder each."""
         return self.folder / "arrived"
 
     @property
     def shown(self) -> pathlib.Path:
-        """Reports that are uploaded."""
+        """Folder with the reports that are uploaded."""
         return self.folder / "reports"
 
 
 def read(environment: Mapping[str, str]) -> Asked:
-    """The inputs in the environment variables of a step; FarmError when one is wrong."""
+    """Parse the action's inputs from environment variables. Raise FarmError if one is invalid."""
 
     def given(name: str, default: str = "") -> str:
         return environment.get(f"{INPUT}{name}", "").strip() or default

@@ -1,4 +1,4 @@
-"""The API of GitHub, as far as steps need it beside `triage file`: other runs, jobs, alerts."""
+"""GitHub API calls for artifacts, jobs and code scanning. `triage file` handles issues."""
 
 from __future__ import annotations
 
@@ -11,14 +11,16 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 PATIENCE_S: Final = 20.0
-"""Wall seconds for one answer."""
+"""Timeout of one API request, in seconds."""
 Record = Mapping[str, Any]
-"""An object of the API."""
+"""A JSON object from the API."""
 
 
 def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[Record]:
-    """The things that `actions/…` of this repository lists, newest first, at most 100 of them. None
-    where it cannot be asked: nobody depends on an answer."""
+    """Return up to 100 items from this repository's `actions/WHAT` endpoint, newest first.
+
+    Return an empty list if the request fails, because every caller can do without the result.
+    """
     options = urllib.parse.urlencode({"per_page": 100, **query})
     request = _request(environment, f"actions/{what}?{options}")
     try:
@@ -30,8 +32,10 @@ def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[R
 
 
 def upload(environment: Mapping[str, str], sarif: bytes) -> str:
-    """Give a SARIF file to code scanning, for the commit that the workflow runs on; returns why
-    that was refused, empty when it was taken."""
+    """Upload a SARIF file to code scanning, for the commit that the workflow runs on.
+
+    Return the error message if the upload failed, and an empty string if it succeeded.
+    """
     told = {
         "commit_sha": environment.get("GITHUB_SHA", ""),
         "ref": environment.get("GITHUB_REF", ""),
@@ -48,7 +52,7 @@ def upload(environment: Mapping[str, str], sarif: bytes) -> str:
 def _request(
     environment: Mapping[str, str], what: str, body: bytes | None = None
 ) -> urllib.request.Request:
-    """A request about this repository; one with a body is a POST."""
+    """Build an API request for this repository: a POST if there is a body, otherwise a GET."""
     api = environment.get("GITHUB_API_URL", "https://api.github.com")
     headers = {"Accept": "application/vnd.github+json", "Content-Type": "application/json"}
     if token := environment.get("GITHUB_TOKEN"):
@@ -58,8 +62,11 @@ def _request(
 
 
 def spare(environment: Mapping[str, str], name: str) -> dict[str, str]:
-    """`run-id`: the last run whose artifact of this name can be fetched, for what a cache has
-    dropped; empty: there is none. `earlier`: empty when there never was one."""
+    """Find an artifact from which to restore the state when there is no cache entry.
+
+    Return two step outputs. `run-id` is the latest run with an unexpired artifact of this name, or
+    empty if there is no such run. `earlier` is empty if no such artifact ever existed.
+    """
     trusted = [
         one for one in ask(environment, "artifacts", name=name) if _is_trusted(one, environment)
     ]
@@ -68,15 +75,20 @@ def spare(environment: Mapping[str, str], name: str) -> dict[str, str]:
 
 
 def _is_trusted(artifact: Record, environment: Mapping[str, str]) -> bool:
-    """Whether it is of this repository's own default branch: forks share the names of artifacts."""
+    """Return whether the artifact comes from this repository's own default branch.
+
+    The name alone proves nothing, because runs from forks use the same artifact names.
+    """
     run = artifact.get("workflow_run") or {}
     own = run.get("head_repository_id") == run.get("repository_id")
     return own and run.get("head_branch") == environment.get("FUZZFARM_DEFAULT_BRANCH", "main")
 
 
 def links(environment: Mapping[str, str], prefix: str) -> dict[str, str]:
-    """Name of each job of this run → Markdown links to its log and its artifact, whose name has the
-    prefix. Jobs of a matrix are called `job (NAME, …)`."""
+    """Map the name of each job of this run to Markdown links to its log and its artifact.
+
+    Artifact names start with `prefix`. Matrix jobs are named `job (NAME, …)`.
+    """
     run = environment.get("GITHUB_RUN_ID", "")
     page = (
         f"{environment.get('GITHUB_SERVER_URL', 'https://github.com')}/"

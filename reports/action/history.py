@@ -1,4 +1,4 @@
-"""The page that a night uploads, and the journals of earlier nights that it is made of."""
+"""The HTML report of a nightly run, and the event logs of earlier runs that it is built from."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from fuzzfarm.reports.pages.page import Page, Wanted
 from fuzzfarm.targets.discovery.registry import discover
 
 RUNS: Final = 90
-"""Journals that outlive a machine, the latest."""
+"""Number of recent event logs that are saved for the next run."""
 
 
 def keep(asked: Asked, home: Home) -> None:
-    """Put the journals aside for the next night; only the last one keeps its curves."""
+    """Save the event logs for the next run. Only the latest log keeps the data for its charts."""
     kept = Home(asked.kept)
     shutil.rmtree(kept.runs, ignore_errors=True)
     for age, (name, journal) in enumerate(sorted(journals(home).items(), reverse=True)[:RUNS]):

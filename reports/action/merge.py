@@ -1,4 +1,4 @@
-"""The end of a night on many machines: what arrived is held against what was planned."""
+"""Mode `merge`: combine the artifacts of a job matrix and compare them with the planned jobs."""
 
 from __future__ import annotations
 
@@ -18,12 +18,15 @@ from fuzzfarm.reports.nightly.results import Result, result
 from fuzzfarm.targets.discovery.registry import discover
 
 ARTIFACT: Final = "fuzzfarm-"
-"""Beginning of the names of artifacts that the jobs leave."""
+"""Prefix of the names of the artifacts that the jobs upload."""
 
 
 def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
-    """Bring together what the jobs of this run kept; returns the exit code and the page of the
-    night. A job that did not report is one that failed."""
+    """Merge the crashes and corpora of this run's jobs. Return the exit code and a Markdown
+    summary.
+
+    A planned job that uploaded no results counts as failed.
+    """
     arrived = {
         folder.name.removeprefix(ARTIFACT): folder for folder in asked.arrived.glob(f"{ARTIFACT}*")
     }
@@ -45,7 +48,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
 
 
 def _pulled(place: pathlib.Path, home: Home) -> bool:
-    """Whether the whole corpus of a job came."""
+    """Pull a job's corpus into the state directory, and return whether it was complete."""
     return follow("fuzz", "corpus", "pull", str(place), "--home", str(home.root))[0] == 0
 
 

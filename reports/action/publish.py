@@ -1,4 +1,4 @@
-"""The only part of the action that may write to GitHub: it runs no code of the project."""
+"""Mode `publish`, the only part of the action that may write to GitHub. It runs no project code."""
 
 from __future__ import annotations
 
@@ -12,8 +12,10 @@ from fuzzfarm.reports.command import follow
 
 
 def publish(asked: Asked, environment: Mapping[str, str]) -> int:
-    """File an issue for each crash that this job, or the other jobs of this run, have left, and
-    close those of bugs that are gone; returns the exit code."""
+    """File issues for new crashes, close the issues of fixed bugs, and return the exit code.
+
+    The crashes come from this job and from the other jobs of the same workflow run.
+    """
     home = open_home(asked.home)
     arrived = sorted(str(folder.parent) for folder in asked.arrived.glob("*/kept/crashes"))
     code, _ = follow("triage", "import", *arrived, "--home", str(home.root)) if arrived else (0, "")
@@ -27,8 +29,11 @@ def publish(asked: Asked, environment: Mapping[str, str]) -> int:
 
 
 def _alert(asked: Asked, environment: Mapping[str, str]) -> None:
-    """Have code scanning show the crashes that are open. Where it is not switched on, or the job
-    has no `security-events: write`, the issues tell of them."""
+    """Upload the open crashes to GitHub code scanning.
+
+    If code scanning is disabled or the job lacks `security-events: write`, only print a warning,
+    because the issues report the same crashes.
+    """
     file = asked.folder / "crashes.sarif"
     words = ("--format", "sarif", "--output", str(file), "--home", str(asked.home))
     if follow("triage", "export", *words)[0] == 0:

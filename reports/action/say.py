@@ -1,4 +1,4 @@
-"""Words of the action to GitHub: outputs for later steps, and a summary for people."""
+"""Output of the action to GitHub: step outputs, error annotations and the job summary."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.triage.markup import fence
 
 MOST_BYTES: Final = 900_000
-"""Room for the text in the summary of a step, which takes 1 MiB."""
+"""Maximum size of the text in a step summary. GitHub's limit for the whole summary is 1 MiB."""
 _CORPUS: Final = {
     "lost": "**The corpus of earlier runs was not restored**: this run began from the seeds.",
     "shrunk": "**The corpus has lost inputs** since the last run; what was left is kept anew.",
@@ -25,7 +25,7 @@ _CORPUS: Final = {
 
 
 def outputs(asked: Asked, outcome: Outcome) -> dict[str, str]:
-    """Name of each output → its value."""
+    """Return the step's outputs by name."""
     return {
         "new-crashes": str(len(new_crashes(outcome))),
         "corpus": outcome.corpus,
@@ -37,13 +37,16 @@ def outputs(asked: Asked, outcome: Outcome) -> dict[str, str]:
 
 
 def new_crashes(outcome: Outcome) -> tuple[str, ...]:
-    """Ids of the crashes that the run did not know, or that are back."""
+    """Return the IDs of the run's new and regressed crashes."""
     ended = outcome.finished
     return (*ended.new_crashes, *ended.regressed_crashes) if ended else ()
 
 
 def page(asked: Asked, outcome: Outcome) -> str:
-    """The summary as Markdown: whatever a subject said is shown as text."""
+    """Return the step summary as Markdown.
+
+    Output from subjects is fenced, so it is not rendered.
+    """
     crashes = counted(len(new_crashes(outcome)), "new crash", "es")
     title = crashes if outcome.finished else "it did not run"
     text = (
@@ -72,7 +75,7 @@ def assignments(values: Mapping[str, str]) -> str:
 
 
 def write(environment: Mapping[str, str], variable: str, text: str) -> None:
-    """Append text to the file that a variable names; without it, nobody asked."""
+    """Append text to the file that an environment variable names. Do nothing if it is not set."""
     name = environment.get(variable)
     if name:
         with pathlib.Path(name).open("a", encoding="utf-8") as file:

@@ -1,7 +1,7 @@
-"""One run of the action: what earlier ones left is brought back, the farm works, and all is kept.
+"""Modes `hunt` and `gate`: restore the saved state, run fuzzfarm, and save the new state.
 
-Each part is a command of the farm that a person could type. What fails, fails the action at its
-end, after everything has been kept and told.
+Most stages run a fuzzfarm command that a user could also type. A failure fails the action only at
+its end, after the results have been saved and reported.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 BY_US: Final = ("cache", "artifact")
-"""Places of a corpus that `action.yml` itself brings and takes away."""
+"""Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
 EARLIER: Final = "FUZZFARM_EARLIER"
-"""Variable that says whether there was an earlier run, when nothing of one was restored."""
+"""Environment variable that is non-empty if there was no cache entry but an earlier run exists."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,24 +46,25 @@ class Outcome:
     code: int
     """Exit code of the action."""
     corpus: str
-    """`restored`, `new` (there was none before), `lost`, `shrunk`, or `none` (not asked for)."""
+    """`restored`, `new` (no earlier corpus exists), `lost`, `shrunk`, or `none` (disabled)."""
     told: str
-    """Lines of the farm about what it did, or the reason why it did nothing."""
+    """The run's summary, or the error message if the run did not finish."""
     finished: RunFinished | None = None
     changed: bool = False
-    """Whether there is something else to keep than before."""
+    """Whether the state to save differs from the state that was restored."""
 
 
 def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
-    """Restore, hunt or gate, keep, and write the reports."""
+    """Restore the state, fuzz or run the gate, save the state, and write the reports."""
     home = open_home(asked.home)
-    os.environ.setdefault(FILES, str(asked.shown / "files"))  # what suites make is uploaded, too
+    # Files that suites create are uploaded with the reports.
+    os.environ.setdefault(FILES, str(asked.shown / "files"))
     before = _digest(asked.kept)
     corpus = _restore(asked, environment)
     earlier = set(journals(home))
     code, told, finished = _run(asked, home, earlier)
     if finished is not None and finished.fixed_crashes:
-        # One replay says that a bug seems to be gone; an issue is closed after several.
+        # A single passing replay only suggests a fix. Closing an issue takes several replays.
         follow("triage", "verify", *finished.fixed_crashes, "--home", str(home.root))
     unkept = keep(asked, home) if asked.mode == "hunt" else 0
     _export(asked, home, earlier)
@@ -74,7 +75,7 @@ def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
 
 
 def _restore(asked: Asked, environment: Mapping[str, str]) -> str:
-    """Bring back corpus and crashes; returns what became of the corpus, in a word."""
+    """Restore the corpus and the crashes, and return the value for `Outcome.corpus`."""
     if (asked.kept / "crashes").is_dir():
         follow("triage", "import", str(asked.kept), "--home", str(asked.home))
     if asked.corpus == "none":
@@ -89,14 +90,17 @@ def _restore(asked: Asked, environment: Mapping[str, str]) -> str:
 
 
 def _tell(came: Pulled) -> None:
-    """Say how many inputs came from a place, and what is wrong with it."""
+    """Print how many inputs were restored from a corpus remote, and any problems with the
+    remote."""
     for line in (f"{came.place}: {came.restored:,} inputs came", *came.problems):
         sys.stderr.write(f"{line}\n")
 
 
 def _run(asked: Asked, home: Home, earlier: set[str]) -> tuple[int, str, RunFinished | None]:
-    """Exit code of the hunt or gate, its summary, and its last word. `earlier` are the runs of
-    other nights."""
+    """Run `fuzz run` or `fuzz gate`, and return its exit code, summary and final event.
+
+    `earlier` holds the names of restored runs, whose event logs are ignored.
+    """
     junit = ("--junit", str(asked.shown / "junit.xml"), "--home", str(home.root))
     if asked.mode == "gate":
         code, last = follow("fuzz", "gate", *asked.select, *junit)
@@ -112,7 +116,7 @@ def _run(asked: Asked, home: Home, earlier: set[str]) -> tuple[int, str, RunFini
 
 
 def _heard(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
-    """Events of a run for its summary, and its last word."""
+    """Read an event log, and return the data for the run's summary and its final event."""
     heard, finished = Heard(), None
     for line in journal.read_text(encoding="utf-8").splitlines():
         said = from_json(line)
@@ -124,8 +128,10 @@ def _heard(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
 
 
 def keep(asked: Asked, home: Home) -> int:
-    """Put aside what the next run begins with: the corpus, and what is known of crashes. Returns
-    the exit code: not 0 when the corpus could not be brought to its place."""
+    """Save the corpus, the crashes and the event logs for the next run.
+
+    Return an exit code, which is not 0 if the corpus could not be pushed.
+    """
     code = 0
     if asked.corpus != "none":
         asked.kept.mkdir(parents=True, exist_ok=True)
@@ -143,7 +149,8 @@ def _with_secrets(folder: str, names: list[str]) -> list[str]:
         if path.is_dir():
             crash = read(path)
             return isinstance(crash, Crash) and crash.example.has_secret
-        is_input = path.name in (ORIGINAL, UNFINISHED.name)  # from before it was minimized
+        # These files hold inputs from before minimization.
+        is_input = path.name in (ORIGINAL, UNFINISHED.name)
         return is_input and bool(masking.current().in_input(path.read_bytes()))
 
     return [name for name in names if has_secret(pathlib.Path(folder, name))]
@@ -154,7 +161,7 @@ def _place(asked: Asked) -> str:
 
 
 def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
-    """Write what people and programs read: crashes, and the journal of the run."""
+    """Write the reports to upload: the HTML pages, the crash exports and this run's event log."""
     if asked.mode == "hunt":
         history.write_pages(asked, home)
     for name, journal in journals(home).items():
@@ -163,7 +170,8 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
         folder = Home(asked.shown / "home").run(name)
         folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(journal, folder)
-    for log in (asked.shown / "files").rglob("log.txt"):  # the output of apps that a suite started
+    # These logs hold the output of the apps that a suite started.
+    for log in (asked.shown / "files").rglob("log.txt"):
         scrub(log)
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
         path = str(asked.shown / name)
@@ -171,7 +179,7 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
 
 
 def _digest(folder: pathlib.Path) -> str:
-    """Digest of all that a folder holds."""
+    """Return a SHA-256 digest of the names and contents of all files in a folder."""
     told = hashlib.sha256()
     for path in sorted(folder.rglob("*")):
         if path.is_file():
