@@ -1,49 +1,49 @@
 name: fuzzfarm
-description: Hunts bugs with your targets and your Hypothesis tests, and remembers what it learned.
+description: Fuzz your targets and Hypothesis tests, and keep the corpus and the crashes between runs.
 branding: {icon: search, color: green}
 
 inputs:
   select:
-    description: What is hunted, as `fuzz run` takes it; all that the project offers if empty.
+    description: Select the targets or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project.
     default: ""
   mode:
-    description: "`gate` checks a change, `hunt` looks for new bugs, `merge` brings the jobs of a matrix together, `publish` files issues, `release` builds your packages and installs them for each Python here, also on macOS; `auto`: gate on pull requests, else hunt."
+    description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `merge` combines the results of a job matrix, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and `hunt` otherwise."
     default: auto
   minutes:
-    description: Budget of a hunt.
+    description: Fuzz for this many minutes in mode `hunt`.
     default: "5"
   with:
-    description: Further requirements to install beside the project, separated by spaces.
+    description: Install these requirements in addition to the project. Separate them with spaces.
     default: ""
   corpus:
-    description: "Where inputs outlive the machine: `cache`, `artifact`, `none`, a folder, or `s3://BUCKET/PREFIX`."
+    description: "Store the corpus here between runs: `cache`, `artifact`, `none`, a folder, or `s3://BUCKET/PREFIX`."
     default: cache
   name:
-    description: Name of corpus and artifacts; another one for each job of a matrix.
+    description: Use this name for the cache entry and the artifact. Give each job of a matrix a different name.
     default: all
 
   issues:
-    description: "Whether a hunt also files issues and closes those of fixed bugs; needs `issues: write`."
+    description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
     default: "false"
 
 outputs:
   new-crashes:
-    description: Number of crashes that were not known, or are back.
+    description: The number of new or regressed crashes.
     value: ${{ steps.farm.outputs.new-crashes }}
   corpus:
-    description: "`restored`, `new`, `lost`, `shrunk`, or `none`."
+    description: "The state of the saved corpus: `restored`, `new` (no earlier corpus exists), `lost` (it could not be restored), `shrunk` (inputs are missing), or `none` (disabled)."
     value: ${{ steps.farm.outputs.corpus }}
   code:
-    description: Exit code of the farm; its README has them.
+    description: The exit code of fuzzfarm. docs/cli.md lists the codes.
     value: ${{ steps.farm.outputs.code }}
   home:
-    description: Folder with the farm's state, for `triage` in later steps.
+    description: The state directory, for running `triage` in later steps.
     value: ${{ steps.farm.outputs.home }}
 
 runs:
   using: composite
   steps:
-    - name: Restore what earlier runs kept
+    - name: Restore the corpus and crashes from the cache
       id: cache
       if: inputs.corpus != 'artifact' && inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release'
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
@@ -52,7 +52,7 @@ runs:
         key: fuzzfarm-${{ inputs.name }}-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: fuzzfarm-${{ inputs.name }}-
 
-    - name: Look for a spare copy
+    - name: Find the artifact of an earlier run
       id: earlier
       if: inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release' && !steps.cache.outputs.cache-matched-key
       shell: bash
@@ -63,7 +63,7 @@ runs:
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" earlier'
 
-    - name: Fetch it
+    - name: Download the artifact of the earlier run
       if: steps.earlier.outputs.run-id
       continue-on-error: true
       uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
@@ -73,14 +73,14 @@ runs:
         github-token: ${{ github.token }}
         path: ${{ runner.temp }}/fuzzfarm
 
-    - name: Gather what the jobs of this run found
+    - name: Download the artifacts of this run's jobs
       if: inputs.mode == 'publish' || inputs.mode == 'merge'
       uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
       with:
         pattern: fuzzfarm-*
         path: ${{ runner.temp }}/fuzzfarm/arrived
 
-    - name: Hunt
+    - name: Run fuzzfarm
       id: farm
       shell: bash
       env:
@@ -94,7 +94,7 @@ runs:
         GITHUB_TOKEN: ${{ (inputs.mode == 'publish' || inputs.mode == 'merge') && github.token || '' }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
 
-    - name: Keep it for the next run
+    - name: Save the corpus and crashes to the cache
       if: always() && inputs.corpus != 'artifact' && steps.farm.outputs.changed == 'true'
       uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
@@ -111,7 +111,7 @@ runs:
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
 
-    - name: Upload
+    - name: Upload the corpus, crashes and reports
       if: always() && inputs.mode != 'publish'
       continue-on-error: true
       uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -123,7 +123,7 @@ runs:
         if-no-files-found: ignore
         overwrite: true
 
-    - name: Fail if the farm did
+    - name: Fail the job if fuzzfarm failed
       if: always()
       shell: bash
       env:

@@ -1,4 +1,4 @@
 rules:
   self-repository:
-    # `$/` is unknown to older runners and to GitHub Enterprise Server, where the farm runs as well.
+    # Older runners and GitHub Enterprise Server, where fuzzfarm also runs, do not support `$/`.
     disable: true

@@ -58,4 +58,4 @@ jobs:
           persist-credentials: false
       - uses: ./
         with:
-          select: --executions 200 # of each check: a change of the harness runs them all
+          select: --executions 200 # per check; kept low because a harness change runs every check

@@ -2,11 +2,11 @@ name: nightly
 
 on:
   schedule:
-    - cron: "23 4 * * *" # full hours are busy
+    - cron: "23 4 * * *" # GitHub's runners are busiest at the start of an hour
   workflow_dispatch:
     inputs:
       scale:
-        description: Of times and sizes
+        description: Multiply time budgets and test sizes by this factor
         default: "1"
 
 permissions: {}
@@ -47,7 +47,7 @@ jobs:
         with:
           persist-credentials: false
       - run: |
-          sudo systemctl mask serf # its service would listen at all addresses
+          sudo systemctl mask serf # otherwise its service would listen on all interfaces
           sudo apt-get install -qq --no-install-recommends redis-server serf mariadb-server haproxy
       - uses: ./
         with:

@@ -23,21 +23,21 @@ def main(arguments: list[str]) -> int:
         masking.begin()
         asked = read(os.environ)
         if arguments == ["earlier"]:
-            told = github.spare(os.environ, f"{ARTIFACT}{asked.name}")
+            outputs = github.spare(os.environ, f"{ARTIFACT}{asked.name}")
         elif asked.mode == "publish":
-            told = {"code": str(publish(asked, os.environ))}
+            outputs = {"code": str(publish(asked, os.environ))}
         elif asked.mode == "merge":
             code, page = merge(asked, os.environ)
-            told = {"code": str(code)}
+            outputs = {"code": str(code)}
             say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
         else:
             outcome = step.work(asked, os.environ)
-            told = say.outputs(asked, outcome)
+            outputs = say.outputs(asked, outcome)
             say.write(os.environ, "GITHUB_STEP_SUMMARY", say.page(asked, outcome))
-    except FarmError as mistake:
-        say.error(str(mistake))
-        told = {"code": str(mistake.exit_code)}
-    say.write(os.environ, "GITHUB_OUTPUT", say.assignments(told))
+    except FarmError as error:
+        say.error(str(error))
+        outputs = {"code": str(error.exit_code)}
+    say.write(os.environ, "GITHUB_OUTPUT", say.assignments(outputs))
     return 0
 
 

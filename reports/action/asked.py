@@ -69,14 +69,16 @@ def read(environment: Mapping[str, str]) -> Asked:
 
     mode = given("MODE", "auto")
     if mode not in MODES:
-        raise FarmError(f"mode {mode!r}: give one of {', '.join(MODES)}")
+        raise FarmError(f"unknown mode {mode!r}: use one of {', '.join(MODES)}")
     if mode == "auto":
         event = environment.get("GITHUB_EVENT_NAME", "")
         mode = "gate" if event in PULL_REQUESTS else "hunt"
     try:
         select = tuple(shlex.split(given("SELECT")))
     except ValueError as error:
-        raise FarmError(f"select {given('SELECT')!r}: {error}: quote it as in a shell") from None
+        raise FarmError(
+            f"cannot parse the select input {given('SELECT')!r} ({error}): quote it as in a shell"
+        ) from None
     temporary = environment.get("RUNNER_TEMP") or ".fuzz"
     return Asked(
         select=select,
@@ -92,4 +94,4 @@ def _minutes(text: str) -> float | None:
     try:
         return MINUTES.convert(text, None, None) if text else None
     except click.UsageError as error:
-        raise FarmError(f"minutes {text!r}: {error.message}") from None
+        raise FarmError(f"invalid minutes input {text!r}: {error.message}") from None

@@ -10,7 +10,7 @@ import urllib.request
 from collections.abc import Mapping
 from typing import Any, Final
 
-PATIENCE_S: Final = 20.0
+TIMEOUT_S: Final = 20.0
 """Timeout of one API request, in seconds."""
 Record = Mapping[str, Any]
 """A JSON object from the API."""
@@ -24,7 +24,7 @@ def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[R
     options = urllib.parse.urlencode({"per_page": 100, **query})
     request = _request(environment, f"actions/{what}?{options}")
     try:
-        with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
+        with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
             found: list[Record] = json.load(answer)[what.rpartition("/")[2]]
     except (OSError, ValueError, KeyError):
         return []
@@ -36,14 +36,14 @@ def upload(environment: Mapping[str, str], sarif: bytes) -> str:
 
     Return the error message if the upload failed, and an empty string if it succeeded.
     """
-    told = {
+    payload = {
         "commit_sha": environment.get("GITHUB_SHA", ""),
         "ref": environment.get("GITHUB_REF", ""),
         "sarif": base64.b64encode(gzip.compress(sarif)).decode("ascii"),
     }
-    request = _request(environment, "code-scanning/sarifs", json.dumps(told).encode())
+    request = _request(environment, "code-scanning/sarifs", json.dumps(payload).encode())
     try:
-        with urllib.request.urlopen(request, timeout=PATIENCE_S):
+        with urllib.request.urlopen(request, timeout=TIMEOUT_S):
             return ""
     except OSError as error:
         return str(error)
@@ -70,8 +70,8 @@ def spare(environment: Mapping[str, str], name: str) -> dict[str, str]:
     trusted = [
         one for one in ask(environment, "artifacts", name=name) if _is_trusted(one, environment)
     ]
-    there = [one["workflow_run"]["id"] for one in trusted if not one.get("expired")]
-    return {"run-id": str(there[0]) if there else "", "earlier": "yes" if trusted else ""}
+    available = [one["workflow_run"]["id"] for one in trusted if not one.get("expired")]
+    return {"run-id": str(available[0]) if available else "", "earlier": "yes" if trusted else ""}
 
 
 def _is_trusted(artifact: Record, environment: Mapping[str, str]) -> bool:

@@ -35,21 +35,23 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     home = open_home(asked.home)
     found = (path for folder in arrived.values() for path in folder.glob("kept/crashes"))
     crashes = [str(path.parent) for path in found]
-    unread = follow("triage", "import", *crashes, "--home", str(home.root))[0] if crashes else 0
+    import_code = (
+        follow("triage", "import", *crashes, "--home", str(home.root))[0] if crashes else 0
+    )
     corpora = [path for folder in arrived.values() for path in folder.glob("kept/corpus")]
     lost = [path for path in corpora if not _pulled(path, home)]
     asked.kept.mkdir(parents=True, exist_ok=True)
-    place = str(asked.kept / "corpus")
-    unkept, _ = follow("fuzz", "corpus", "push", place, "--home", str(home.root))
+    remote = str(asked.kept / "corpus")
+    push_code, _ = follow("fuzz", "corpus", "push", remote, "--home", str(home.root))
     history.write_pages(asked, home)
     links = github.links(environment, ARTIFACT)
-    code = table.exit_code(results) or unread or unkept or (SHRUNK if lost else 0)
+    code = table.exit_code(results) or import_code or push_code or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)
 
 
-def _pulled(place: pathlib.Path, home: Home) -> bool:
+def _pulled(remote: pathlib.Path, home: Home) -> bool:
     """Pull a job's corpus into the state directory, and return whether it was complete."""
-    return follow("fuzz", "corpus", "pull", str(place), "--home", str(home.root))[0] == 0
+    return follow("fuzz", "corpus", "pull", str(remote), "--home", str(home.root))[0] == 0
 
 
 def _result(job: Job, arrived: pathlib.Path | None) -> Result:

@@ -24,19 +24,19 @@ def publish(asked: Asked, environment: Mapping[str, str]) -> int:
         *("triage", "file", "--all-new", "--repo", repository, "--yes"),
         *("--home", str(home.root)),
     )
-    _alert(asked, environment)
+    _upload_alerts(asked, environment)
     return code or filed
 
 
-def _alert(asked: Asked, environment: Mapping[str, str]) -> None:
+def _upload_alerts(asked: Asked, environment: Mapping[str, str]) -> None:
     """Upload the open crashes to GitHub code scanning.
 
     If code scanning is disabled or the job lacks `security-events: write`, only print a warning,
     because the issues report the same crashes.
     """
     file = asked.folder / "crashes.sarif"
-    words = ("--format", "sarif", "--output", str(file), "--home", str(asked.home))
-    if follow("triage", "export", *words)[0] == 0:
-        refused = github.upload(environment, file.read_bytes())
-        if refused:
-            sys.stderr.write(f"code scanning takes no alerts: {refused}\n")
+    options = ("--format", "sarif", "--output", str(file), "--home", str(asked.home))
+    if follow("triage", "export", *options)[0] == 0:
+        error = github.upload(environment, file.read_bytes())
+        if error:
+            sys.stderr.write(f"could not upload the crashes to code scanning: {error}\n")

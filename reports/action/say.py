@@ -16,11 +16,11 @@ from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.triage.markup import fence
 
-MOST_BYTES: Final = 900_000
+MAX_BYTES: Final = 900_000
 """Maximum size of the text in a step summary. GitHub's limit for the whole summary is 1 MiB."""
 _CORPUS: Final = {
-    "lost": "**The corpus of earlier runs was not restored**: this run began from the seeds.",
-    "shrunk": "**The corpus has lost inputs** since the last run; what was left is kept anew.",
+    "lost": "**The corpus of earlier runs was not restored**: this run started from the seeds.",
+    "shrunk": "**The corpus has lost inputs** since the last run; the remaining ones were saved.",
 }
 
 
@@ -48,11 +48,9 @@ def page(asked: Asked, outcome: Outcome) -> str:
     Output from subjects is fenced, so it is not rendered.
     """
     crashes = counted(len(new_crashes(outcome)), "new crash", "es")
-    title = crashes if outcome.finished else "it did not run"
+    title = crashes if outcome.finished else "the run did not finish"
     text = (
-        mask(outcome.told)
-        .encode("utf-8", "backslashreplace")[:MOST_BYTES]
-        .decode("utf-8", "ignore")
+        mask(outcome.text).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
     )
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
     return "\n".join([f"### fuzzfarm, {asked.mode}: {title}", "", *corpus, fence(text), ""])

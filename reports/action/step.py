@@ -33,7 +33,7 @@ from fuzzfarm.targets.release.project import FILES
 from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
-BY_US: Final = ("cache", "artifact")
+MANAGED_BY_ACTION: Final = ("cache", "artifact")
 """Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
 EARLIER: Final = "FUZZFARM_EARLIER"
 """Environment variable that is non-empty if there was no cache entry but an earlier run exists."""
@@ -47,7 +47,7 @@ class Outcome:
     """Exit code of the action."""
     corpus: str
     """`restored`, `new` (no earlier corpus exists), `lost`, `shrunk`, or `none` (disabled)."""
-    told: str
+    text: str
     """The run's summary, or the error message if the run did not finish."""
     finished: RunFinished | None = None
     changed: bool = False
@@ -62,16 +62,16 @@ def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
     before = _digest(asked.kept)
     corpus = _restore(asked, environment)
     earlier = set(journals(home))
-    code, told, finished = _run(asked, home, earlier)
+    code, text, finished = _run(asked, home, earlier)
     if finished is not None and finished.fixed_crashes:
         # A single passing replay only suggests a fix. Closing an issue takes several replays.
         follow("triage", "verify", *finished.fixed_crashes, "--home", str(home.root))
-    unkept = keep(asked, home) if asked.mode == "hunt" else 0
+    save_code = keep(asked, home) if asked.mode == "hunt" else 0
     _export(asked, home, earlier)
-    code = code or unkept
+    code = code or save_code
     if code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
-    return Outcome(code, corpus, told, finished, _digest(asked.kept) != before)
+    return Outcome(code, corpus, text, finished, _digest(asked.kept) != before)
 
 
 def _restore(asked: Asked, environment: Mapping[str, str]) -> str:
@@ -81,18 +81,18 @@ def _restore(asked: Asked, environment: Mapping[str, str]) -> str:
     if asked.corpus == "none":
         return "none"
     expected = asked.kept.is_dir() or bool(environment.get(EARLIER))
-    came = pull(Home(asked.home), [open_place(_place(asked))], _tell)
-    if came.whole:
+    pulled = pull(Home(asked.home), [open_place(_remote(asked))], _print_pulled)
+    if pulled.whole:
         return "restored"
-    if came.found or came.problems:
+    if pulled.found or pulled.problems:
         return "shrunk"
     return "lost" if expected else "new"
 
 
-def _tell(came: Pulled) -> None:
+def _print_pulled(pulled: Pulled) -> None:
     """Print how many inputs were restored from a corpus remote, and any problems with the
     remote."""
-    for line in (f"{came.place}: {came.restored:,} inputs came", *came.problems):
+    for line in (f"{pulled.place}: restored {pulled.restored:,} inputs", *pulled.problems):
         sys.stderr.write(f"{line}\n")
 
 
@@ -111,20 +111,20 @@ def _run(asked: Asked, home: Home, earlier: set[str]) -> tuple[int, str, RunFini
     found = {name: path for name, path in journals(home).items() if name not in earlier}
     if not found:
         return code, last, None
-    heard, finished = _heard(found[max(found)])
-    return code, "\n".join(summary(heard, finished)) if finished else last, finished
+    collected, finished = _read_events(found[max(found)])
+    return code, "\n".join(summary(collected, finished)) if finished else last, finished
 
 
-def _heard(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
+def _read_events(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
     """Read an event log, and return the data for the run's summary and its final event."""
-    heard, finished = Heard(), None
+    collected, finished = Heard(), None
     for line in journal.read_text(encoding="utf-8").splitlines():
-        said = from_json(line)
-        heard.note(said.job or "", said.event)
-        if isinstance(said.event, RunFinished):
-            finished = said.event
-    heard.tests = together(heard.tests)
-    return heard, finished
+        entry = from_json(line)
+        collected.note(entry.job or "", entry.event)
+        if isinstance(entry.event, RunFinished):
+            finished = entry.event
+    collected.tests = together(collected.tests)
+    return collected, finished
 
 
 def keep(asked: Asked, home: Home) -> int:
@@ -135,7 +135,7 @@ def keep(asked: Asked, home: Home) -> int:
     code = 0
     if asked.corpus != "none":
         asked.kept.mkdir(parents=True, exist_ok=True)
-        code, _ = follow("fuzz", "corpus", "push", _place(asked), "--home", str(home.root))
+        code, _ = follow("fuzz", "corpus", "push", _remote(asked), "--home", str(home.root))
     shutil.rmtree(asked.kept / "crashes", ignore_errors=True)
     shutil.copytree(home.crashes, asked.kept / "crashes", ignore=_with_secrets)
     history.keep(asked, home)
@@ -156,8 +156,8 @@ def _with_secrets(folder: str, names: list[str]) -> list[str]:
     return [name for name in names if has_secret(pathlib.Path(folder, name))]
 
 
-def _place(asked: Asked) -> str:
-    return str(asked.kept / "corpus") if asked.corpus in BY_US else asked.corpus
+def _remote(asked: Asked) -> str:
+    return str(asked.kept / "corpus") if asked.corpus in MANAGED_BY_ACTION else asked.corpus
 
 
 def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
@@ -180,9 +180,9 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
 
 def _digest(folder: pathlib.Path) -> str:
     """Return a SHA-256 digest of the names and contents of all files in a folder."""
-    told = hashlib.sha256()
+    digest = hashlib.sha256()
     for path in sorted(folder.rglob("*")):
         if path.is_file():
-            told.update(f"{path.relative_to(folder)}\0".encode())
-            told.update(hashlib.sha256(path.read_bytes()).digest())
-    return told.hexdigest()
+            digest.update(f"{path.relative_to(folder)}\0".encode())
+            digest.update(hashlib.sha256(path.read_bytes()).digest())
+    return digest.hexdigest()
