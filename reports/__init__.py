@@ -1,1 +1,1 @@
-"""Pages folded from journals and crashes; the `reports` command."""
+"""Reports built from event logs and stored crashes, and the `reports` command."""

@@ -22,7 +22,7 @@ class Aliases:
     def __init__(self, crashes: Iterable[Crash]) -> None:
         self._named = collections.defaultdict[str, list[Crash]](list)
         self._seen_in = collections.defaultdict[str, dict[str, Crash]](dict)
-        """The crashes that count sightings of each run, by the run's name and their ID."""
+        """The crashes that occurred in each run, by run name and crash ID."""
         self._packages = collections.defaultdict[str, set[str]](set)
         for crash in crashes:
             whole = rulings.whole(crash)
@@ -59,12 +59,13 @@ class Aliases:
         )
 
     def _current(self, name: str, run: Run) -> Crash | None:
-        """Return the crash that a run meant by an ID; None if it is not stored."""
+        """Return the crash that an ID referred to in a run, or None if that crash is not stored."""
         seen = self._seen_in.get(run.name, {})
         if named := self._named.get(name):
-            # Both parts of a split crash have its ID. The run means the one with its sightings.
+            # Both parts of a split crash have the old ID. Prefer the part that occurred in this
+            # run.
             return min(named, key=lambda crash: (crash.id not in seen, crash.id != name, crash.id))
-        # A split that was undone leaves no alias, but the crash keeps the sightings and the title.
+        # Undoing a split leaves no alias, but the crash keeps its occurrences and its title.
         title = run.crashes[name].title if name in run.crashes else None
         alike = [
             crash
@@ -74,7 +75,7 @@ class Aliases:
         return alike[0] if len(alike) == 1 else None
 
     def _job(self, job: Job, run: Run, renamed: dict[str, str]) -> Job:
-        """Return a job with its crashes counted once, and its tests' fingerprints as of now."""
+        """Return a copy of a job that counts merged crashes once and has current fingerprints."""
         own = [name for name, jobs in run.crash_jobs.items() if job.name in jobs] if renamed else []
         twice = len(own) - len({renamed.get(name, name) for name in own})
         finished, progress = job.finished, job.progress
@@ -99,12 +100,19 @@ class Aliases:
 
 
 def _rank(found: CrashFound, current: str) -> tuple[bool, ...]:
-    """Order the events of merged crashes: the one that decided the run's result is shown."""
+    """Return a sort key for the events of merged crashes.
+
+    The event that decided the run's result ranks highest.
+    """
     return found.failed_again, found.new, found.regressed, found.crash == current
 
 
 def _finished(ended: RunFinished, renamed: dict[str, str]) -> RunFinished:
-    """Return the end of a run with each crash in one group: new before known before flaky."""
+    """Return a run's final event with current IDs.
+
+    A merged crash is listed once: as new if any part was new, otherwise as known, otherwise as
+    flaky.
+    """
 
     def current(names: tuple[str, ...], *others: tuple[str, ...]) -> tuple[str, ...]:
         taken = {name for other in others for name in other}

@@ -1,4 +1,4 @@
-"""Results of a benchmark as a Markdown page: which bugs each side found, and how fast."""
+"""Formats benchmark results as Markdown: which bugs each fuzzer found, and how fast."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ OURS = "fuzzfarm"
 
 
 def read(path: pathlib.Path) -> dict[str, Any]:
-    """The results in a file that the benchmark wrote; FarmError when it is none."""
+    """Read a benchmark's JSON results file.
+
+    Raise FarmError if it is unreadable or not such a file.
+    """
     try:
         record: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         if record["bench"] in _PAGES and all("sides" in row for row in record["rows"]):
@@ -22,14 +25,14 @@ def read(path: pathlib.Path) -> dict[str, Any]:
     except OSError as error:
         raise FarmError(f"{path} cannot be read: {error.strerror}") from error
     except (ValueError, KeyError, TypeError):
-        pass  # it is no such file: told below
+        pass  # reported below
     raise FarmError(
         f"{path} holds no results: name a file that `fuzz bench bugs` or `fuzz bench choices` wrote"
     )
 
 
 def markdown(record: dict[str, Any]) -> str:
-    """The page; times are medians over the seeds that found the bug."""
+    """Return the results as a Markdown page. Times are medians over the random seeds."""
     return "\n".join(_PAGES[record["bench"]](record)) + "\n"
 
 
@@ -63,14 +66,17 @@ def _cells(row: dict[str, Any], sides: list[str]) -> Iterator[str]:
 
 
 def _seconds(row: dict[str, Any], side: str) -> float | None:
-    """Median of the seeds that found it; None when fewer than half of them did."""
+    """Return the median time of the seeds that found the bug, or None if fewer than half did."""
     results = row["sides"].get(side, [])
     times = [item["seconds"] for item in results if item["seconds"] is not None]
     return statistics.median(times) if times and 2 * len(times) >= len(results) else None
 
 
 def _race(record: dict[str, Any]) -> Iterator[str]:
-    """Lines of `fuzz bench choices`: the limit stands for a seed that did not find the bug."""
+    """Yield the page for `fuzz bench choices`.
+
+    A run that missed the bug counts as the time limit.
+    """
     rows = record["rows"]
     rivals = list(dict.fromkeys(side for row in rows for side in row["against"]))
     yield "# How soon deep bugs are found"
@@ -99,7 +105,7 @@ def _race(record: dict[str, Any]) -> Iterator[str]:
 
 
 def _timed(results: list[dict[str, Any]], limit_s: float) -> str:
-    """Median time, and how many runs of all found the bug."""
+    """Format the median time and how many of the runs found the bug."""
     times = [limit_s if item["seconds"] is None else item["seconds"] for item in results]
     found = sum(item["seconds"] is not None for item in results)
     median_s = statistics.median(times)

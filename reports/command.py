@@ -1,4 +1,4 @@
-"""The farm's commands as processes of their own, for whoever runs them from Python."""
+"""Runs fuzzfarm's commands as subprocesses."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from fuzzfarm.targets.support import descriptors
 
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
 _ROOMS: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
-"""Command → the room that it belongs to."""
+"""The package that implements each command."""
 
 
 def fuzz(*arguments: str, python: str = sys.executable) -> list[str]:
-    """Words of the process that `fuzz arguments…` is, in an interpreter that has the farm."""
+    """Return the argument list that runs `fuzz ARGUMENTS` in an interpreter that has fuzzfarm."""
     return [python, "-P", "-c", CODE.format("harness"), *arguments]
 
 
 def follow(command: str, *arguments: str) -> tuple[int, str]:
-    """Run a command of the farm with its output on stderr, and pass on a signal to end.
+    """Run a fuzzfarm command, copy its output to stderr, and terminate it if a signal arrives.
 
-    Return its exit code and its last line, which gives the reason if it never began.
+    Return its exit code and its last line of output, which is the error if it could not start.
     """
     last = ""
     with _start(command, arguments) as process:
@@ -39,7 +39,7 @@ def follow(command: str, *arguments: str) -> tuple[int, str]:
 
 
 def _start(command: str, arguments: tuple[str, ...]) -> subprocess.Popen[str]:
-    """Start a command with the signals blocked, until it has its handlers and unblocks them."""
+    """Start a command with termination signals blocked. It unblocks them once it has handlers."""
     before = signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     try:
         return subprocess.Popen(
@@ -58,5 +58,5 @@ def _show(line: str) -> None:
     try:
         sys.stderr.write(line)
         sys.stderr.flush()
-    except OSError:  # progress that nobody reads must not end the command
+    except OSError:  # a closed stderr must not stop the command
         descriptors.discard(sys.stderr.fileno())

@@ -1,4 +1,4 @@
-"""The `reports` command: pages made of journals and crashes."""
+"""The `reports` command, which builds reports from event logs and stored crashes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 @click.group(name="reports", context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="fuzzfarm")
 def reports() -> None:
-    """Make pages of what runs have said and found."""
+    """Build reports about fuzzing runs and the crashes that they found."""
 
 
 @reports.command("build")
@@ -46,9 +46,10 @@ def reports() -> None:
 def build(
     run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:
-    """Make the page of RUN (any unique beginning of its name).
+    """Build a report about RUN, which is a run's name or a unique prefix of it.
 
-    Without RUN, Markdown and JSON are of the latest run, and HTML is of the whole home.
+    Without RUN, a Markdown or JSON report covers the latest run, and an HTML report covers all runs
+    in the state directory.
     """
     store = find_home(home or default_root())
     if form == "html":
@@ -78,7 +79,7 @@ def build(
 @click.option("--port", type=click.IntRange(0, 65535), default=8377, help="Default 8377; 0: any.")
 @click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
 def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
-    """Serve the HTML page on loopback until Ctrl-C; it follows runs as they go on."""
+    """Serve the HTML report on 127.0.0.1 until Ctrl-C. The page updates while runs are active."""
     from fuzzfarm.reports.pages import live
 
     store = find_home(home or default_root())
@@ -114,12 +115,12 @@ def _of_run(home: Home, run: Run, form: str, option: str) -> str:
 @reports.command("bench")
 @click.argument("results", type=pathlib.Path)
 def bench(results: pathlib.Path) -> None:
-    """Make the page of a file that `fuzz bench bugs` or `choices` wrote, on stdout."""
+    """Print the results file of `fuzz bench bugs` or `fuzz bench choices` as Markdown."""
     click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 
 def as_json(run: Run, stored: dict[str, Crash]) -> str:
-    """The fold as JSON, with what the store knows of the run's crashes under `stored`."""
+    """Return a run as JSON. The field `stored` holds the stored records of the run's crashes."""
     record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
     record["wall_s"] = run.wall_s
     record["stored"] = {crash: to_json(stored[crash]) for crash in run.crashes if crash in stored}
@@ -127,7 +128,7 @@ def as_json(run: Run, stored: dict[str, Crash]) -> str:
 
 
 def _plain(value: Any) -> Any:
-    """A value of a fold as JSON has it: an object with fields, an event too, is a dictionary."""
+    """Convert a value to JSON types. Dataclasses and events become dictionaries."""
     if dataclasses.is_dataclass(value):
         return {
             field.name: _plain(getattr(value, field.name)) for field in dataclasses.fields(value)

@@ -1,7 +1,7 @@
-"""A journal folded to what a report says: pure, from lines to one value, at any time again.
+"""Reduces the lines of an event log to a `Run`, which holds the data for a report.
 
-Nothing is left out in silence: lines that are no events, jobs that never began and runs that never
-ended are part of the result.
+The result depends only on the lines. Nothing is dropped silently: invalid lines, jobs that never
+started and runs that never finished are all recorded in it.
 """
 
 from __future__ import annotations
@@ -40,7 +40,10 @@ from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
 @dataclasses.dataclass(slots=True)
 class Job:
-    """What a run said of one job; `progress` is the last one, `finished` its last word."""
+    """The state of one job.
+
+    `progress` is its latest progress event and `finished` its final event.
+    """
 
     name: str
     versions: list[str] = dataclasses.field(default_factory=list)
@@ -51,19 +54,19 @@ class Job:
     finished: JobFinished | None = None
     refused: str | None = None
     not_tested: str | None = None
-    """The cause and the fix, if it failed the health check."""
+    """The cause and the fix, if the job failed the health check."""
     tests: dict[str, SuiteTestFinished] = dataclasses.field(default_factory=dict)
-    """The last word on each test or scenario, by its name."""
+    """The latest result of each test or scenario, by name."""
 
     @property
     def totals(self) -> JobFinished | Progress | None:
-        """The latest counts that there are."""
+        """The job's latest counters, or None if it reported none."""
         return self.finished or self.progress
 
 
 @dataclasses.dataclass(slots=True)
 class Run:
-    """What a journal says of a run. `problems` are its damage, one line each, in order."""
+    """The contents of a run's event log. `problems` has one line for each defect in the log."""
 
     name: str
     started: RunStarted | None = None
@@ -72,17 +75,18 @@ class Run:
     last_s: float | None = None
     jobs: dict[str, Job] = dataclasses.field(default_factory=dict)
     crashes: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
-    """The last that was said of each."""
+    """The latest event for each crash, by crash ID."""
     crash_jobs: dict[str, list[str]] = dataclasses.field(default_factory=dict)
     notices: dict[str, int] = dataclasses.field(default_factory=dict)
-    """Notices, each with how often it was said."""
+    """The number of times that each notice was reported."""
     problems: list[str] = dataclasses.field(default_factory=list)
     renamed: dict[str, str] = dataclasses.field(default_factory=dict)
     """The current ID of each crash that the event log calls by another ID; see `aliases`."""
 
     @property
     def wall_s(self) -> float:
-        """How long it took; so far, when it did not finish."""
+        """The run's duration in seconds, or the time up to its last event if it has not
+        finished."""
         if self.finished is not None:
             return self.finished.wall_s
         return (self.last_s or 0.0) - (self.first_s or 0.0)
@@ -92,8 +96,11 @@ _hints: Callable[[type], dict[str, object]] = functools.cache(typing.get_type_hi
 
 
 def fold(name: str, lines: Iterable[bytes], hear: Callable[[Said], object] = id) -> Run:
-    """The run `name` as told by the lines of its journal, each with its newline; no bytes stand for
-    one that was left out. `hear` gets each event."""
+    """Build the `Run` called `name` from the lines of its event log, and pass each event to
+    `on_event`.
+
+    Lines include their newline. An empty item stands for a line that the caller skipped.
+    """
     run = Run(name)
     number = 0
     for number, line in enumerate(lines, 1):
@@ -134,7 +141,7 @@ def _fits(value: object, hint: object) -> bool:
         return isinstance(value, tuple) and all(isinstance(item, str) for item in value)
     if hint in (int, float):
         wanted = (int,) if hint is int else (int, float)
-        return type(value) in wanted and abs(typing.cast(float, value)) < 1e19  # nor NaN
+        return type(value) in wanted and abs(typing.cast(float, value)) < 1e19  # also rejects NaN
     return isinstance(value, hint) if isinstance(hint, type) else False
 
 
@@ -165,7 +172,7 @@ def _hear(run: Run, said: Said, number: int) -> None:
             if said.job and said.job not in jobs:
                 jobs.append(said.job)
         case Compared() | TargetChosen():
-            pass  # a gate shows by itself why it ran what it ran
+            pass  # `fuzz gate` itself prints why it selected each target
         case _:
             name = said.job or "(no job)"
             _hear_job(run.jobs.setdefault(name, Job(name)), event)
@@ -197,4 +204,4 @@ def _hear_job(job: Job, event: Event) -> None:
         case JobFinished():
             job.finished = event
         case _:
-            pass  # the page shows a crash as it is stored, and not what CrashTold said of it
+            pass  # reports show a crash from its stored record, not from the CrashTold event

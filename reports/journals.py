@@ -1,4 +1,4 @@
-"""Journals on disk: which runs there are, which one is meant, and what it says."""
+"""Finds and reads the event logs (journals) in a state directory."""
 
 from __future__ import annotations
 
@@ -17,14 +17,17 @@ _FREQUENT = re.compile(rb'"job": "([^"]*)", "event": "(?:(Progress)|InputKept)"'
 
 
 def read(home: Home, name: str | None) -> Run:
-    """The run whose name begins with `name`, or the latest; FarmError when there is none."""
+    """Read the run whose name starts with `name`, or the latest run if `name` is None.
+
+    Raise FarmError if there is no such run or its event log is unreadable.
+    """
     found = journals(home)
     if not found:
         raise FarmError(
             f"no run in {home.root}: `fuzz run` makes one; choose another home with --home DIR"
         )
     chosen = _latest(found) if name is None else _named(found, name)
-    if not found[chosen].is_file():  # a pipe would be waited for
+    if not found[chosen].is_file():  # opening a named pipe would block
         raise FarmError(f"{found[chosen]} cannot be read: it is not a regular file")
     try:
         with found[chosen].open("rb") as lines:
@@ -34,14 +37,17 @@ def read(home: Home, name: str | None) -> Run:
 
 
 def journals(home: Home) -> dict[str, pathlib.Path]:
-    """Name of each run of a home → its journal."""
+    """Return the path of each run's event log, by run name."""
     return {path.parent.name: path for path in home.runs.glob(f"*/{NAME}")}
 
 
 def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
-    """The lines of a journal, empty for kept inputs and for all but so many of each job's reports
-    of progress, of which the last one stays. OSError."""
-    if not journal.is_file():  # a pipe would be waited for
+    """Return the lines of an event log, with most of the frequent events replaced by `b""`.
+
+    All `InputKept` events are dropped. Each job keeps at most `points` progress events, including
+    its last one. Raise OSError if the log is unreadable.
+    """
+    if not journal.is_file():  # opening a named pipe would block
         raise OSError(0, "it is no file")
     with journal.open("rb") as file:
         lines = file.readlines()
@@ -53,7 +59,8 @@ def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
                 reports[found[1]].append(at)
     for own in reports.values():
         for part in range(1, points + 1):
-            at = own[(len(own) - 1) * part**2 // points**2]  # most happens early
+            # Keep more early points, because coverage changes fastest at the start.
+            at = own[(len(own) - 1) * part**2 // points**2]
             kept[at] = lines[at]
     return kept
 
@@ -63,13 +70,14 @@ def _latest(journals: dict[str, pathlib.Path]) -> str:
 
 
 def _began_s(journal: pathlib.Path) -> float:
-    """When the run began by its own word, or else by the file's date."""
+    """Return the time of a run's first event, or the log's modification time if it is damaged."""
     if not journal.is_file():
         return 0.0
     try:
         with journal.open("rb") as lines:
             return float(from_json(lines.readline().decode("utf-8")).time_s)
-    except (OSError, ValueError, TypeError, RecursionError):  # damage is told by the report itself
+    # The report itself describes the damage.
+    except (OSError, ValueError, TypeError, RecursionError):
         return journal.stat().st_mtime
 
 

@@ -1,4 +1,5 @@
-"""A run as a Markdown page: what ran, how time was given, what was found, what is not known."""
+"""Formats a run as Markdown: its jobs, their share of the time, its crashes and any missing
+data."""
 
 from __future__ import annotations
 
@@ -14,7 +15,10 @@ NOTICES_SHOWN = 20
 
 
 def markdown(run: Run, stored: Mapping[str, Crash], home_option: str = "") -> str:
-    """The page. `stored` are crashes of the home by id; `home_option` ends replay commands."""
+    """Return the report.
+
+    `stored` maps IDs to crashes. `home_option` is appended to replay commands.
+    """
     return "\n".join(_lines(run, stored, home_option)) + "\n"
 
 
@@ -111,7 +115,8 @@ def _cells(job: Job, total_s: float) -> list[str]:
 
 
 def _chance(totals: JobFinished | Progress) -> str:
-    """Chance of at least one new feature; `–` where nothing could be estimated."""
+    """Format the chance of a new feature in the next hour, or return `–` if there is no
+    estimate."""
     if not isinstance(totals, JobFinished) or totals.chance_next_hour is None:
         return "–"
     chance = totals.chance_next_hour
@@ -172,5 +177,5 @@ def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> 
 def _moment(time_s: float) -> str:
     try:
         return f"{datetime.datetime.fromtimestamp(time_s, datetime.UTC):%Y-%m-%d %H:%M:%S} UTC"
-    except (ValueError, OverflowError, OSError):  # a damaged clock is no reason for no report
+    except (ValueError, OverflowError, OSError):  # an invalid timestamp must not prevent the report
         return f"at {time_s:g}"

@@ -1,1 +1,4 @@
-"""Measures the farm against the usual way, side by side, on planted bugs and real parsers."""
+"""Benchmarks that compare fuzzfarm with other tools on injected bugs and real parsers.
+
+A "side" is one tool in a comparison, and a "rival" is a baseline tool.
+"""

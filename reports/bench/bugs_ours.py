@@ -1,4 +1,5 @@
-"""The farm's own side of `fuzz bench bugs`: `fuzz run` as a user types it, then the verdict."""
+"""The fuzzfarm side of `fuzz bench bugs`: runs `fuzz run` as a user would and checks its
+crashes."""
 
 from __future__ import annotations
 
@@ -24,15 +25,15 @@ from fuzzfarm.triage.minimize.stored import minimize_crash
 MINIMIZE_S = 15.0
 LOOK_S = 0.2
 GRACE_S = 300.0
-"""Beyond the budget: making the environment, and the end."""
+"""Seconds allowed in addition to the budget, for creating the environment and shutting down."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """What one side made of one bug with one seed.
+    """The result of one tool on one bug with one random seed.
 
-    `seconds` since the run began, until the crash that shows the bug; None: not found.
-    `executions` in all; `crashes` of any kind; `data` the minimized input of the bug's crash.
+    `seconds` is the time until the crash that shows the bug, or None if the bug was not found.
+    `executions` and `crashes` are totals for the run. `data` is the minimized input for the bug.
     """
 
     seconds: float | None
@@ -45,9 +46,9 @@ class Result:
 
 
 def hunt(bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path) -> Result:
-    """Run the farm with default settings and one worker, and judge its crashes as they come.
+    """Run fuzzfarm with default settings and one worker, and check each crash as it is reported.
 
-    The run ends early once the bug is found.
+    The run stops early once the bug is found.
     """
     home = open_home(folder / "home")
     judge.home.envs.mkdir(parents=True, exist_ok=True)
@@ -74,7 +75,7 @@ def hunt(bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path
 def _follow(
     child: subprocess.Popen[bytes], said: pathlib.Path, home: Home, judge: Judge, limit_s: float
 ) -> Result | None:
-    """Read the run's events to their end; None when it never began."""
+    """Read the run's events until it ends, and return the result, or None if no job started."""
     end_s = time.monotonic() + limit_s
     began_s, executions, read, now_s = 0.0, 0, 0, 0.0
     found: Result | None = None
@@ -103,7 +104,7 @@ def _follow(
     if not began_s:
         return None
     if found is None:
-        # What a crash keeps is its best example so far: it may be a better one by now.
+        # A crash stores its best input so far, so check again if that input has been replaced.
         for crash_id, data in judged.items():
             shown = None if load(home, crash_id).data == data else _shown(home, crash_id, judge)
             if shown is not None:
@@ -113,7 +114,8 @@ def _follow(
 
 
 def _shown(home: Home, crash_id: str, judge: Judge) -> tuple[str, str, bytes] | None:
-    """Check, title and minimized input, when the crash is one of the bug."""
+    """Return the check, title and minimized input if the crash is the wanted bug, otherwise
+    None."""
     registry: Registry = judge.registry
     crash = load(home, crash_id)
     pattern = parse(crash.example.selection)

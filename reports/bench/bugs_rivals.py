@@ -1,9 +1,9 @@
-"""The other sides of `fuzz bench bugs`: the tools that people use today, on the same checks.
+"""The baselines of `fuzz bench bugs`: atheris, Hypothesis and HypoFuzz on the same checks.
 
-Each gets the same CPU time as the farm, shared equally by the same jobs, with the target's seeds
-and hand-written dictionary. Atheris is restarted after each crash on the corpus that it has; the
-loop around Hypothesis goes on after a failure, with the strategy that the target offers. Every
-input that fails is judged, one for each fingerprint.
+Each baseline gets as much CPU time as fuzzfarm, split equally between the same jobs, and the
+target's seeds and hand-written dictionary. Atheris is restarted on its corpus after each crash.
+Hypothesis uses the target's strategy and continues after a failure. One failing input for each
+fingerprint is tested against the fixed version.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ BESIDE: dict[str, tuple[str, ...]] = {
 }
 LOOK_S = 0.1
 MAX_JUDGED = 200
-"""Failing inputs of one job that are judged at most, the first ones."""
+"""Maximum number of failing inputs to replay for one job. The earliest ones are used."""
 
 
 @dataclasses.dataclass(slots=True)
 class Attempt:
-    """One job's share: what was found, by when (CPU seconds of the rival in this job).
+    """A baseline's run on one job, with each failing input and the CPU time at which it appeared.
 
-    `bare` starts without the target's seeds and dictionary.
+    If `bare` is true, the run starts without the target's seeds and dictionary.
     """
 
     job: Job
@@ -57,7 +57,7 @@ class Attempt:
 def hunt(
     rival: str, bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path
 ) -> Result:
-    """Let a rival hunt for so many CPU seconds; `seconds` of the result are CPU seconds, too."""
+    """Run a baseline for `seconds` of CPU time. The result's time is also in CPU seconds."""
     registry: Registry = judge.registry
     home: Home = judge.home
     jobs = jobs_of(bug, bug.vulnerable, (*bug.pins_vulnerable, *BESIDE[rival]), registry, home)
@@ -80,7 +80,7 @@ def hunt(
 
 
 def _one_of_each(attempt: Attempt, judge: Judge) -> Iterator[tuple[float, bytes]]:
-    """Failing inputs in the order in which they came, the first of each fingerprint."""
+    """Yield the time and data of the first failing input for each fingerprint, earliest first."""
     bug, seen = judge.bug, set()
     for at_s, data in sorted(attempt.failing.values())[:MAX_JUDGED]:
         outcome = judge.run(attempt.job.selected, bug.vulnerable, bug.pins_vulnerable, data)
@@ -91,7 +91,7 @@ def _one_of_each(attempt: Attempt, judge: Judge) -> Iterator[tuple[float, bytes]
 
 
 def run_rival(rival: str, attempt: Attempt, seconds: float, seed: int) -> None:
-    """Let the rival run on one job for so many CPU seconds, restarted whenever it ends."""
+    """Run a baseline on one job for `seconds` of CPU time, and restart it whenever it exits."""
     corpus = attempt.folder / "corpus"
     corpus.mkdir()
     restarts = 0
@@ -110,7 +110,7 @@ def _child(
     seconds: float,
     seed: int,
 ) -> int:
-    """One process until it ends or the CPU time is used up; its exit code."""
+    """Run one baseline process until it exits or uses up the CPU time, and return its exit code."""
     scratch, corpus = folders
     job = attempt.job
     selected = job.selected
@@ -138,7 +138,7 @@ def _wait(
     while child.poll() is None:
         with contextlib.suppress(subprocess.TimeoutExpired):
             child.wait(LOOK_S)
-        # One that sleeps uses no CPU time: by the clock it may take twice as long.
+        # A sleeping process uses no CPU time, so also limit the wall time to twice the budget.
         used_s = max(rivals.cpu_s(child.pid), (time.monotonic() - wall_s) / 2)
         attempt.used_s = max(attempt.used_s, before_s + used_s)
         _collect(attempt, scratch, None)
@@ -148,7 +148,7 @@ def _wait(
 
 
 def _collect(attempt: Attempt, scratch: pathlib.Path, code: int | None) -> None:
-    """Take in what failed by now; a death tells the input that it was executing."""
+    """Record new failing inputs. If a signal killed the process, also record its last input."""
     for path in scratch.iterdir():
         if path.name.startswith(("crash-", "timeout-", "oom-", "failed-")):
             attempt.failing.setdefault(path.name, (attempt.used_s, path.read_bytes()))

@@ -1,4 +1,4 @@
-"""Whether an input shows a historic bug: it fails on the vulnerable version, not on the fixed."""
+"""Checks whether an input shows a historic bug: it must fail before the fix and pass after it."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from fuzzfarm.targets.support.errors import FarmError
 def jobs_of(
     bug: Bug, version: str, pins: tuple[str, ...], registry: Registry, home: Home
 ) -> list[Job]:
-    """The jobs of the bug's target on a version of its package, its exact environment beside it."""
+    """Return the jobs of the bug's target for one package version, with `pins` also installed."""
     jobs, _ = make_jobs([f"{bug.target}@{bug.package}=={version}"], registry, home, pins, 1)
     return [job for job in jobs if job.lane == 1]
 
 
 @dataclasses.dataclass(slots=True)
 class Judge:
-    """Replays inputs on both versions, in processes that are kept for the next one."""
+    """Replays inputs on the vulnerable and the fixed version, and reuses the replay processes."""
 
     bug: Bug
     registry: Registry
@@ -35,7 +35,7 @@ class Judge:
     open: dict[str, Replayer] = dataclasses.field(default_factory=dict)
 
     def shows(self, selected: Selected, data: bytes) -> bool:
-        """Whether `data` fails on the vulnerable version, and passes on the fixed one."""
+        """Return whether `data` fails on the vulnerable version and passes on the fixed version."""
         before = self.run(selected, self.bug.vulnerable, self.bug.pins_vulnerable, data)
         if before is None or before.failure is None:
             return False
@@ -45,7 +45,7 @@ class Judge:
     def run(
         self, selected: Selected, version: str, pins: tuple[str, ...], data: bytes
     ) -> Outcome | None:
-        """How the input ends on that version; None when it cannot be run there."""
+        """Replay an input on one version and return the outcome, or None if it cannot run there."""
         name = f"{selected.found.name}:{selected.check_name}@{selected.subject_name}=={version}"
         try:
             if name not in self.open:
@@ -61,6 +61,6 @@ class Judge:
 
 @contextlib.contextmanager
 def judging(bug: Bug, registry: Registry, home: Home) -> Iterator[Judge]:
-    """A judge of inputs for one bug; its processes end with the context."""
+    """Yield a `Judge` for one bug, and stop its processes on exit."""
     with contextlib.ExitStack() as stack:
         yield Judge(bug, registry, home, stack)

@@ -1,7 +1,7 @@
-"""A rival: HypoFuzz, with the strategy that the target offers, on one check.
+"""The HypoFuzz baseline, which fuzzes one check with the target's Hypothesis strategy.
 
-Run as a module with a spec file, it goes on until it is killed: HypoFuzz collects this very file by
-pytest and finds `test_check`. Failing inputs are kept as by `hypothesis_loop`.
+Run this module with a spec file. HypoFuzz collects `test_check` from this file through pytest and
+runs until it is killed. Failing inputs are saved as in `hypothesis_loop`.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from fuzzfarm.reports.bench.hypothesis_loop import recording
 from fuzzfarm.targets.toolkit.references import load
 
 SPEC = "FUZZ_BENCH_SPEC"
-"""Environment variable by which its worker processes find the spec."""
+"""The environment variable that passes the spec's path to the HypoFuzz workers."""
 
 
 def main(arguments: list[str]) -> int:
-    """Hand this file to HypoFuzz."""
+    """Run HypoFuzz on this file."""
     rivals.hand_to_hypofuzz(__file__, SPEC, arguments[0])
     return 0
 
 
 def _made() -> Any:
-    """The test of the spec."""
+    """Return a Hypothesis test that runs the spec's check."""
     from hypothesis import HealthCheck, given, settings
 
     spec = read(pathlib.Path(os.environ[SPEC]))

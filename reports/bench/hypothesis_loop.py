@@ -1,8 +1,8 @@
-"""A rival: Hypothesis alone, with the strategy that the target offers, on one check.
+"""The plain Hypothesis baseline, which tests one check with the target's strategy.
 
-Run as a module with a spec file, it goes on until it is killed. It does not stop at what
-fails: inputs that do are files in the spec's folder, `failed-<sha256>`, one for each type of error
-and line; what ends the process is in `last-input`.
+Run this module with a spec file. It continues after failures until it is killed. It saves one
+failing input for each distinct error and line as `failed-<sha256>` in the spec's folder. An input
+that kills the process remains in `last-input`.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.toolkit.references import load
 
 ROUND = 5000
-"""Examples of one round; the next one has another seed."""
+"""The number of examples in one round. Each round uses a new random seed."""
 
 
 class _Hang(BaseException):
-    """An example took longer than the check allows."""
+    """Raised when an example exceeds the check's timeout."""
 
 
 def main(arguments: list[str]) -> int:
-    """Run the spec's check with its strategy for ever."""
+    """Run the spec's check with its strategy until the process is killed."""
     from hypothesis import HealthCheck, Phase, given, seed, settings
 
     limits.die_with_parent()
@@ -57,7 +57,8 @@ def main(arguments: list[str]) -> int:
 
 
 def recording(spec: Spec, loaded: Loaded) -> Callable[[bytes], None]:
-    """The check as a function that never fails: what does is kept in the spec's folder."""
+    """Wrap the check in a function that saves failing inputs in the spec's folder and never
+    raises."""
     place = pathlib.Path(spec.folder)
     max_size_bytes, timeout_s = loaded.check.max_size_bytes, loaded.check.timeout_s
     memory = last_input.create(place, max_size_bytes)
@@ -76,7 +77,7 @@ def recording(spec: Spec, loaded: Loaded) -> Callable[[bytes], None]:
         signal.setitimer(signal.ITIMER_VIRTUAL, timeout_s)
         try:
             loaded.run(data, loaded.adapter)
-        except (Exception, _Hang) as error:  # every failure is a finding: that is the benchmark
+        except (Exception, _Hang) as error:  # the benchmark records every kind of failure
             where = traceback.extract_tb(error.__traceback__)[-1]
             name = f"{type(error).__name__}:{where.filename}:{where.lineno}:{str(error)[:60]}"
             if name not in seen and len(seen) < 500:

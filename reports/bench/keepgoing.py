@@ -1,7 +1,7 @@
-"""Twelve planted bugs: our worker against the usual restart-after-crash loop, equal time and seeds.
+"""Compares fuzzfarm's worker with restarting atheris after each crash, on twelve injected bugs.
 
-Both sides fuzz the same parser with the same instrumentation from an empty corpus. The usual way
-is plain atheris, started again on the same corpus after every crash.
+Both tools fuzz the same parser from an empty corpus, with the same instrumentation, time and seeds.
+The baseline restarts plain atheris on its existing corpus after every crash.
 """
 
 from __future__ import annotations
@@ -31,17 +31,18 @@ from fuzzfarm.targets.discovery.selection import Selected
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Side:
-    """One side of one seed: planted bugs shown, seconds until the last of them, restarts."""
+    """One tool's result for one seed: bugs triggered, seconds until the last new bug, and
+    restarts."""
 
     bugs: int
     last_s: float
     restarts: int
     crashes: int = 0
-    """Distinct confirmed crashes in the store (ours only)."""
+    """The number of distinct confirmed crashes, which only fuzzfarm reports."""
 
 
 def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
-    """Our supervisor with one worker."""
+    """Fuzz the parser with fuzzfarm's supervisor and one worker."""
     log = folder / "ours.log"
     found = open_target("fuzzfarm.reports.bench.planted")
     check, subject = found.target.checks["parse"], found.target.subjects["parser"]
@@ -72,7 +73,7 @@ def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
 
 
 def usual(seed: int, seconds: float, folder: pathlib.Path) -> Side:
-    """Plain atheris in a restart loop."""
+    """Fuzz the parser with plain atheris, and restart it after every crash."""
     log = folder / "usual.log"
     corpus, scratch = folder / "corpus", folder / "plain"
     corpus.mkdir()
@@ -103,7 +104,8 @@ def usual(seed: int, seconds: float, folder: pathlib.Path) -> Side:
 
 
 class _Times:
-    """When each planted bug showed first, seconds since the start, read off its log."""
+    """Reads the parser's log and records when each bug first occurred, in seconds since the
+    start."""
 
     def __init__(self, log: pathlib.Path) -> None:
         self._log = log
@@ -118,11 +120,11 @@ class _Times:
 
     @property
     def last_s(self) -> float:
-        """When the last bug that showed at all showed first."""
+        """The time at which the last new bug occurred, or 0 if none did."""
         return max(self.first_s.values(), default=0.0)
 
     def look(self) -> None:
-        """Take in what was logged since."""
+        """Read the log, and record the current time for each new bug in it."""
         if self._log.exists():
             now_s = time.monotonic() - self._start_s
             for number in self._log.read_text(encoding="ascii").split():
@@ -142,8 +144,10 @@ def _environment(name: str, value: str) -> Iterator[None]:
 
 
 def compare(seeds: int, seconds: float, folder: pathlib.Path) -> Iterator[tuple[int, Side, Side]]:
-    """Tuples (seed, ours, usual); the sides run one after the other, so that neither slows the
-    other."""
+    """Yield each seed with fuzzfarm's result and the baseline's.
+
+    The tools run one after the other, so that they do not slow each other down.
+    """
     for seed in range(1, seeds + 1):
         place = folder / str(seed)
         place.mkdir()
@@ -151,7 +155,7 @@ def compare(seeds: int, seconds: float, folder: pathlib.Path) -> Iterator[tuple[
 
 
 def table(rows: list[tuple[int, Side, Side]]) -> Iterator[str]:
-    """The comparison as lines of text."""
+    """Yield the lines of the results table."""
     yield (
         f"{'seed':>4}  {'ours':>6} {'last at':>8} {'restarts':>8} {'crashes':>7}  "
         f"| {'usual':>6} {'last at':>8} {'restarts':>8}"

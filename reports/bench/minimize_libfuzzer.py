@@ -1,8 +1,8 @@
-"""The usual way, for comparison: `-minimize_crash=1` of libFuzzer, through plain atheris.
+"""The libFuzzer baseline for minimization: `-minimize_crash=1`, run through plain atheris.
 
-It starts a process for each step and takes any crash for the same one. It ends when a step finds
-nothing in its time, 600 s by default; here each step may take all the time that there is. The
-inputs that it keeps on the way stay on disk, and tell when it had them.
+libFuzzer starts a process for each step and treats every crash as the same bug. It stops when a
+step makes no progress within its time limit, which is 600 s by default. Here each step may use the
+whole budget. The intermediate inputs stay on disk, and their timestamps show when they were found.
 """
 
 from __future__ import annotations
@@ -25,44 +25,44 @@ from fuzzfarm.reports.bench.minimize_starts import SIZE_BYTES
 from fuzzfarm.reports.bench.minimize_truth import PACKAGE, shows
 
 LOOK_EVERY_S = 0.05
-"""Seconds between two looks at how many inputs there are."""
+"""Seconds between two counts of the saved inputs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Usual:
-    """What it came to: its last input that shows the right bug, and what became of it later."""
+    """The result of one `-minimize_crash` run."""
 
     kept: tuple[tuple[int, float], ...]
-    """Size and second of each input that it kept, before the first that shows another bug."""
+    """The size and time of each saved input, up to the first input that shows another bug."""
     final_bytes: int
     slips: int
-    """Kept inputs that show another bug, or none."""
+    """The number of saved inputs that show a different bug or no bug."""
     steps: int
     last_s: float
-    """When it kept its last input; when it ended if it kept none."""
+    """Seconds until the last input was saved, or until the end if no input was saved."""
     total_s: float
     finished: bool
-    """Whether it ended by itself."""
+    """Whether libFuzzer exited before it was stopped."""
 
     @property
     def size_bytes(self) -> int:
-        """Bytes of the smallest input while it was the same bug."""
+        """The size of the smallest input before libFuzzer slipped to another bug."""
         return min((size for size, _ in self.kept), default=SIZE_BYTES)
 
     def reached_s(self, size_bytes: int) -> float | None:
-        """When it had an input of at most this size that shows the right bug, if it ever had."""
+        """Return the seconds until an input of at most this size showed the right bug, or None."""
         return next((second for size, second in self.kept if size <= size_bytes), None)
 
 
 class Running:
-    """A process at work on the planted crash `name`; `end` it in any case."""
+    """A libFuzzer process that minimizes the crash `name`. The caller must always call `end`."""
 
     def __init__(
         self, name: str, data: bytes, folder: pathlib.Path, seconds: float, seed: int = 1
     ) -> None:
         self._name, self._seconds = name, seconds
         Spec("usual", PACKAGE, name, "planted", str(folder)).write(folder / "spec.json")
-        script = folder / "plain.py"  # libFuzzer starts its first argument again, for each step
+        script = folder / "plain.py"  # libFuzzer executes this script again for each step
         script.write_text(
             f"#!{sys.executable}\nimport sys\nfrom {__name__} import main\n"
             "sys.exit(main(sys.argv))\n",
@@ -74,7 +74,7 @@ class Running:
         self._kept = folder / "kept"
         self._kept.mkdir()
         flags = [f"-max_total_time={int(seconds)}", f"-artifact_prefix={self._kept}/"]
-        # libFuzzer looks at the most that was ever used, which begins with that of this process.
+        # libFuzzer checks the peak memory use, which a child inherits from this process.
         peak_mib = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
         flags += ["-timeout=1", f"-rss_limit_mb={peak_mib + 512}", f"-seed={seed}"]
         self._began_s, self._began = time.monotonic(), time.time()
@@ -88,7 +88,9 @@ class Running:
         )
 
     def end(self, enough: float = math.inf) -> Usual:
-        """Wait until it ends, its time is over or it has kept so many inputs; judge those."""
+        """Wait until libFuzzer exits, times out or has saved `enough` inputs, and return the
+        result.
+        """
         end_s = self._began_s + self._seconds
         try:
             while self._child.poll() is None and len(self._inputs()) < enough:
@@ -105,7 +107,7 @@ class Running:
         return self._told(min(time.monotonic() - self._began_s, self._seconds), finished)
 
     def _inputs(self) -> list[pathlib.Path]:
-        """What it has kept so far, one file for each step that made the input smaller."""
+        """Return the inputs saved so far: one file for each step that made the input smaller."""
         return list(self._kept.glob("minimized-from-*"))
 
     def _told(self, total_s: float, finished: bool) -> Usual:
@@ -124,7 +126,7 @@ class Running:
 
 
 def main(arguments: list[str]) -> int:
-    """What a hand-written atheris script does; libFuzzer starts it again for each step."""
+    """Run the check like a hand-written atheris script. libFuzzer starts this once per step."""
     import atheris
 
     loaded = load_job(read(pathlib.Path(arguments[0]).parent / "spec.json"), instrumented=True)

@@ -1,4 +1,5 @@
-"""Our minimizer on a planted crash, in a process that knows nothing yet: its start counts."""
+"""Runs fuzzfarm's minimizer on an injected bug in a fresh process, so that start-up is timed
+too."""
 
 from __future__ import annotations
 
@@ -23,19 +24,19 @@ PACKAGE = "fuzzfarm.reports.bench.minimize_planted"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ours:
-    """What it came to; `seconds` from the start of its process to its end."""
+    """The result of fuzzfarm's minimizer. `seconds` covers the whole life of its process."""
 
     data: bytes
     seconds: float
     tests: int
     failed: int
-    """Clean replays of the result that showed the crash, of `tries`."""
+    """How many of the `tries` replays of the result in a fresh process reproduced the crash."""
     tries: int
     complete: bool
 
 
 def minimize(name: str, data: bytes, folder: pathlib.Path, seconds: float) -> Ours:
-    """Minimize `data`, which shows the planted crash `name`, in at most about `seconds`."""
+    """Minimize `data`, which triggers the injected bug `name`, for at most about `seconds`."""
     start = folder / "start"
     start.write_bytes(data)
     environment = {**os.environ, "PYTHONPATH": ROOT}
@@ -54,7 +55,10 @@ def minimize(name: str, data: bytes, folder: pathlib.Path, seconds: float) -> Ou
 
 
 def main(arguments: list[str]) -> int:
-    """The child's side: NAME FOLDER SECONDS; writes the result beside the input."""
+    """Minimize `FOLDER/start` to `FOLDER/result` in the child.
+
+    The arguments are NAME FOLDER SECONDS.
+    """
     name, folder = arguments[0], pathlib.Path(arguments[1])
     found = open_target(PACKAGE)
     job = Job(

@@ -1,7 +1,8 @@
-"""Two well-known reducers to compare with, in this process: ddmin, and Hypothesis's shrinker.
+"""Two baseline minimizers that run in this process: ddmin and Hypothesis's shrinker.
 
-Both ask the same question as ours: does the input fail with the same fingerprint? Where the process
-would not outlive the failure they ask in a fork, and for the planted bug instead.
+Like fuzzfarm's minimizer, both test whether an input fails with the same fingerprint. For bugs that
+would hang or kill the process, they run the input in a fork and compare the injected bug's name
+instead.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ IN_FORKS = ("hang", "abort", "memory")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reduced:
-    """What a reference came to; `finished`: it ended before its time was over."""
+    """The result of a baseline minimizer. `finished` is true if it ended before its time limit."""
 
     data: bytes
     seconds: float
@@ -36,11 +37,11 @@ class Reduced:
 
 
 class _Over(BaseException):
-    """The time is over. No Exception: Hypothesis must let it pass."""
+    """Raised at the time limit. It is not an `Exception`, so that Hypothesis does not catch it."""
 
 
 class _Timed:
-    """A test that remembers the smallest input that passed, and ends when its time is over."""
+    """Wraps a test to remember the smallest input that reproduces, and to enforce a time limit."""
 
     def __init__(self, test: Test, data: bytes, seconds: float) -> None:
         self._test = test
@@ -63,7 +64,7 @@ class _Timed:
 
 
 def same(name: str, data: bytes) -> Test:
-    """Whether an input fails as `data` does, which fails."""
+    """Return a predicate that tests whether an input fails in the same way as `data`."""
     if name in IN_FORKS:
         return lambda other: shows(name, other) == name
     read, own = reader(name), TARGET.subjects["planted"].instrument
@@ -72,7 +73,7 @@ def same(name: str, data: bytes) -> Test:
     def mark(other: bytes) -> str | None:
         try:
             read(other, None)
-        except Exception as error:  # whatever a planted bug raises
+        except Exception as error:  # injected bugs raise many exception types
             key = quick_key(error)
             if key not in known:
                 known[key] = fingerprint(from_exception(error), own)
@@ -84,7 +85,7 @@ def same(name: str, data: bytes) -> Test:
 
 
 def run(reduce: Callable[[bytes, Test], None], name: str, data: bytes, seconds: float) -> Reduced:
-    """`reduce` on the planted crash `name` for at most `seconds`, to its end if it has one."""
+    """Run the minimizer `reduce` on the injected bug `name` until it finishes or `seconds` pass."""
     began_s = time.monotonic()
     test = _Timed(same(name, data), data, seconds)
     finished = True
@@ -96,7 +97,7 @@ def run(reduce: Callable[[bytes, Test], None], name: str, data: bytes, seconds: 
 
 
 def ddmin(data: bytes, test: Test) -> None:
-    """Zeller and Hildebrandt's minimizing delta debugging (2002), on single bytes."""
+    """Minimize single bytes with Zeller and Hildebrandt's delta debugging algorithm (2002)."""
     parts = 2
     while len(data) >= 2:
         ends = [len(data) * number // parts for number in range(parts + 1)]
@@ -115,5 +116,5 @@ def ddmin(data: bytes, test: Test) -> None:
 
 
 def hypothesis(data: bytes, test: Test) -> None:
-    """Hypothesis's shrinker on `binary()`, once, with the limits of its own that it always has."""
+    """Run Hypothesis's shrinker once on `binary()`, with the shrinker's built-in limits."""
     minimize_choices(binary(max_size=SIZE_BYTES), test, (data,), rounds=1)

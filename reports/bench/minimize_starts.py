@@ -1,4 +1,4 @@
-"""Inputs of 4 KiB that reproduce the planted crashes, the same on every machine."""
+"""Deterministic 4 KiB inputs that trigger the injected bugs of `fuzz bench minimize`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _MORE = b"quick brown fox jumps over the lazy dog while rain falls on nine old r
 
 
 def _words(rng: random.Random, size_bytes: int) -> bytes:
-    """Words and numbers between blanks, exactly so long."""
+    """Return exactly `size_bytes` of random words and numbers."""
     text = bytearray()
     while len(text) < size_bytes:
         text += rng.choice(_WORDS + _MORE) + b" " + b"%d " % rng.randrange(1000)
@@ -23,7 +23,7 @@ def _words(rng: random.Random, size_bytes: int) -> bytes:
 
 
 def _around(rng: random.Random, *parts: bytes) -> bytes:
-    """The parts in order, with words before, between and after them."""
+    """Return the parts in order, with random words before, between and after them."""
     free = SIZE_BYTES - sum(map(len, parts)) - 2 * len(parts)
     cuts = sorted(rng.randrange(free + 1) for _ in parts)
     sizes = [b - a for a, b in zip([0, *cuts], [*cuts, free], strict=True)]
@@ -48,7 +48,7 @@ def _tokens(rng: random.Random) -> bytes:
 
 
 def _nesting(rng: random.Random) -> bytes:
-    """A tree of brackets and words, fourteen deep at one place."""
+    """Return nested brackets and words that are fourteen levels deep at one point."""
     pairs = (b"()", b"[]", b"{}")
 
     def tree(size: int, depth: int) -> bytes:
@@ -83,7 +83,7 @@ def _sql(rng: random.Random) -> bytes:
     while len(text) < SIZE_BYTES:
         text += statement(rng.choice(columns))
     text = text[:SIZE_BYTES]
-    if text.count("'") % 2:  # cut in the middle of a text
+    if text.count("'") % 2:  # the cut fell inside a quoted string
         text = text[: text.rindex("'")]
     return text.ljust(SIZE_BYTES).encode()
 
@@ -231,5 +231,5 @@ _MAKERS: dict[str, Callable[[random.Random], bytes]] = {
 
 
 def start(name: str) -> bytes:
-    """The 4,096 bytes that the planted crash `name` is minimized from."""
+    """Return the 4,096-byte input from which the injected bug `name` is minimized."""
     return _MAKERS[name](random.Random(f"{SEED} {name}"))

@@ -1,4 +1,5 @@
-"""Which planted bug an input shows, whatever any fingerprint says: every side is judged by this."""
+"""Determines which injected bug an input triggers, without fingerprints, to check every
+minimizer."""
 
 from __future__ import annotations
 
@@ -17,13 +18,14 @@ NAMES = tuple(CHECKS)
 
 
 def reader(name: str) -> Callable[[bytes, object], object]:
-    """The reader that the planted crash `name` is in."""
+    """Return the parser that contains the injected bug `name`."""
     found: Callable[[bytes, object], object] = load(CHECKS[name].check)
     return found
 
 
 def shows(name: str, data: bytes) -> str | None:
-    """The bug that `data` shows in a fork of this process; None: the reader reads it."""
+    """Run `data` in a fork, and return the name of the bug that it triggers, or None if it
+    passes."""
     check, read = CHECKS[name], reader(name)
     read_fd, write_fd = os.pipe()
     pid = os.fork()
@@ -42,7 +44,7 @@ def shows(name: str, data: bytes) -> str | None:
 def _execute(check: Fuzz, read: Callable[[bytes, object], object], data: bytes, fd: int) -> None:
     code = 1
     try:
-        faulthandler.disable()  # nobody reads how it died
+        faulthandler.disable()  # the traceback of a fatal signal is not needed
         plant.log_to(fd)
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
         signal.setitimer(signal.ITIMER_REAL, check.timeout_s)

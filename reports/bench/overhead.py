@@ -1,12 +1,12 @@
-"""What our worker costs: its executions per second as a ratio to plain atheris.
+"""Measures the executions per CPU second of fuzzfarm's worker relative to plain atheris.
 
-Both sides have the same check, instrumented modules, seed inputs, mutations and random seed, and
-nothing that goes by the clock or by addresses in memory.
-What counts is the CPU time of
-the process between libFuzzer's own `INITED` and `DONE` lines: wall time would measure the
-neighbours too. Even so, on a shared machine the same second of CPU time does more work at one
-moment than at another; so both sides run at once, on one core, in the kernel's turns of
-milliseconds, and whatever slows one slows the other as much.
+Both sides use the same check, instrumented modules, seed inputs, mutations and random seed. Neither
+depends on the clock or on memory addresses.
+
+The measured time is the process's CPU time between libFuzzer's `INITED` and `DONE` lines, because
+wall time would include other processes. On a shared machine, even the work done per CPU second
+varies. Both sides therefore run at the same time on one core, so that any slowdown affects them
+equally.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
 
 ADDR_NO_RANDOMIZE = 0x0040000
-"""Flag of `personality(2)`."""
+"""The flag of `personality(2)` that disables address space randomization."""
 SILENCE_S = 120.0
-"""Longest wait for a line of either side."""
+"""Maximum time to wait for output from either side, in seconds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,12 +46,12 @@ class Side:
 
 
 SIDES = (Side(), Side("fuzzfarm.reports.bench.plain"))
-"""Ours, and plain atheris."""
+"""fuzzfarm's worker and plain atheris."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """One check to measure; `goal`: the least ratio, or 0 for none."""
+    """A check to measure. `goal` is the minimum speed ratio, or 0 if there is no goal."""
 
     name: str
     package: str
@@ -60,7 +60,7 @@ class Case:
     executions: int
     goal: float
     first: bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"
-    """Input that both sides begin with, beside the seeds of the check."""
+    """An input that both sides start with, in addition to the check's seeds."""
     sys_path: tuple[str, ...] = ()
 
 
@@ -78,7 +78,7 @@ CASES = (
     Case("nothing (the floor)", FORMATS, "nothing", "none", 1_000_000, 0.0),
 )
 MUTATIONS = 2000
-"""Calls by which the cost of a mutator is measured."""
+"""The number of calls over which a mutator's cost is averaged."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -89,16 +89,16 @@ class Measured:
     ours: tuple[float, ...]
     plain: tuple[float, ...]
     mutator_us: float | None = None
-    """CPU time of one call of the target's own mutator, microseconds; None: it has none."""
+    """CPU microseconds per call of the target's custom mutator, or None if it has no mutator."""
 
     @property
     def ratio(self) -> float:
-        """Median over the rounds of ours / plain."""
+        """The median over the rounds of fuzzfarm's rate divided by that of plain atheris."""
         return statistics.median(a / b for a, b in zip(self.ours, self.plain, strict=True))
 
 
 def measure(case: Case, rounds: int, folder: pathlib.Path) -> Measured:
-    """Rates of both sides, which run at once, with another random seed in each round."""
+    """Measure both sides at the same time, with a different random seed in each round."""
     ours: list[float] = []
     plain: list[float] = []
     for number in range(rounds):
@@ -109,7 +109,10 @@ def measure(case: Case, rounds: int, folder: pathlib.Path) -> Measured:
 
 
 def _mutator_us(case: Case) -> float | None:
-    """Mean over the check's seeds, each result being the next call's start, as in a run."""
+    """Return the mean CPU microseconds per call of the custom mutator, or None if there is none.
+
+    The check's seeds are mutated repeatedly, each call starting from an earlier result as in a run.
+    """
     check = open_target(case.package).target.checks[case.check]
     inputs, folder = _inputs(case)
     if inputs.mutate is None:
@@ -124,7 +127,7 @@ def _mutator_us(case: Case) -> float | None:
 
 
 def _inputs(case: Case) -> tuple[Inputs, pathlib.Path]:
-    """What inputs of the case look like, and the folder of its seeds, which need not exist."""
+    """Return the check's input description and its seed folder, which may not exist."""
     found = open_target(case.package)
     inputs = found.target.checks[case.check].inputs(found.target.subjects[case.subject])
     return inputs, found.corpus / inputs.seeds
@@ -150,9 +153,10 @@ def rates(case: Case, seed: int, folder: pathlib.Path, sides: Sequence[Side]) ->
 
 @contextlib.contextmanager
 def _same_addresses() -> Iterator[None]:
-    """What is started here has its memory at the same addresses, by which Python orders some sets.
+    """Disable address randomization for processes started in the block.
 
-    Where the kernel forbids it, as in some containers, the sides differ a little.
+    Python orders some sets by address. If the kernel forbids this, as in some containers, the two
+    sides behave slightly differently.
     """
     libc = ctypes.CDLL(None)
     before = libc.personality(0xFFFFFFFF)
@@ -164,7 +168,7 @@ def _same_addresses() -> Iterator[None]:
 
 
 def _readable(running: list[_Running]) -> list[_Running]:
-    """Sides that said something; RuntimeError after 120 s of silence."""
+    """Wait for output and return the sides that have some. Raise RuntimeError after `SILENCE_S`."""
     going = [side for side in running if side.rate is None]
     said, _, _ = select.select([fd for side in going for fd in side.fds], [], [], SILENCE_S)
     if not said:
@@ -173,7 +177,7 @@ def _readable(running: list[_Running]) -> list[_Running]:
 
 
 class _Running:
-    """One side: a process, and its executions per CPU second once they are done."""
+    """The process of one side. `rate` is set to its executions per CPU second when it finishes."""
 
     def __init__(self, case: Case, side: Side, seed: int, scratch: pathlib.Path) -> None:
         self.case = case
@@ -208,11 +212,11 @@ class _Running:
 
     @property
     def pid(self) -> int:
-        """Process id of the side."""
+        """The process ID."""
         return self._child.pid
 
     def read(self) -> None:
-        """Take what it said; RuntimeError when it ended too early."""
+        """Read the available output. Raise RuntimeError if the process exited too early."""
         if self._events in self.fds and _chunk(self._events) == b"":
             self.fds.discard(self._events)
         chunk = _chunk(self._stats)
@@ -231,7 +235,7 @@ class _Running:
                 self.rate = (_number(line) - self._began) / (now_s - self._began_s)
 
     def close(self) -> None:
-        """End the process, and wait for it."""
+        """Kill the process, wait for it and close its pipes."""
         with contextlib.suppress(ProcessLookupError):
             self._child.kill()
         self._child.wait()
@@ -242,7 +246,7 @@ class _Running:
 def _spec(
     case: Case, side: Side, seed: int, scratch: pathlib.Path, fds: tuple[int, int]
 ) -> pathlib.Path:
-    """The file that tells a worker what to do, in a new folder."""
+    """Create a fresh scratch folder with the worker's spec file, and return that file's path."""
     shutil.rmtree(scratch, ignore_errors=True)
     corpus = scratch / "corpus"
     corpus.mkdir(parents=True)
@@ -270,7 +274,10 @@ def _spec(
 
 
 def _chunk(fd: int) -> bytes | None:
-    """What there is to read; None for nothing yet, no bytes at the end."""
+    """Read the available bytes.
+
+    Return None if there are none yet, and `b""` at the end of the file.
+    """
     try:
         return os.read(fd, 1 << 16)
     except BlockingIOError:
@@ -278,7 +285,7 @@ def _chunk(fd: int) -> bytes | None:
 
 
 def _cpu_s(pid: int) -> float:
-    """User and system seconds that a process used, in steps of 10 ms; 0 once it was reaped."""
+    """Return the user and system CPU seconds of a process, with a resolution of 10 ms."""
     stat = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii", errors="replace")
     fields = stat.rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
@@ -289,7 +296,7 @@ def _number(line: bytes) -> int:
 
 
 def table(rows: list[Measured]) -> Iterator[str]:
-    """The comparison as lines of text."""
+    """Yield the lines of the results table."""
     yield (
         f"{'check':24} {'ours/s':>10} {'plain/s':>10} {'ratio':>6}  goal     mutator  "
         "(per CPU second, without the mutator; and CPU time of one call of it)"

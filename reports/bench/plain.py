@@ -1,7 +1,7 @@
-"""The usual way, for comparison: plain atheris on one check, ending at its first crash.
+"""The plain atheris baseline, which fuzzes one check and stops at the first crash.
 
-`python -m fuzzfarm.reports.bench.plain SPEC` reads the same spec as our worker and uses the same
-instrumentation; everything else is what a hand-written atheris script does.
+`python -m fuzzfarm.reports.bench.plain SPEC` reads the same spec and uses the same instrumentation
+as fuzzfarm's worker. Otherwise it behaves like a hand-written atheris script.
 """
 
 from __future__ import annotations
@@ -17,8 +17,10 @@ from fuzzfarm.harness.workers.loading import load_job
 
 
 def main(arguments: list[str]) -> int:
-    """Fuzz the check of the spec file that comes first, with the options of libFuzzer's behind it;
-    the exit code is libFuzzer's."""
+    """Fuzz a check. The first argument is the spec file, and the rest are libFuzzer options.
+
+    The process exits with libFuzzer's exit code.
+    """
     import atheris
 
     spec = read(pathlib.Path(arguments[0]))
@@ -26,7 +28,7 @@ def main(arguments: list[str]) -> int:
     run, subject = loaded.run, loaded.adapter
 
     def begin(data: bytes, subject: Any) -> object:
-        """The first execution: whoever waits for it is told."""
+        """Report the first execution on the event channel, then run it."""
         nonlocal run
         run = loaded.run
         Channel(spec.event_fd).say_ready()
@@ -55,7 +57,7 @@ def main(arguments: list[str]) -> int:
 
 
 def _peak_mib() -> int:
-    """The most memory until now, which libFuzzer looks at: it begins with that of our parent."""
+    """Return the peak memory use in MiB, which libFuzzer checks. It starts at the parent's peak."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
 
 

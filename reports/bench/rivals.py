@@ -1,4 +1,4 @@
-"""A rival in a process of its own: what it needs, how it is started, and what it used."""
+"""Starts baseline tools (rivals) in subprocesses and measures their CPU time."""
 
 from __future__ import annotations
 
@@ -15,15 +15,20 @@ from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.workers import limits
 
 HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "pytest>=8.3,<10")
-"""What HypoFuzz does after a reduction needs an attribute that Hypothesis 6.158 has no more."""
+"""The requirements of HypoFuzz.
+
+After shrinking, it needs an attribute that Hypothesis 6.158 removed.
+"""
 
 
 @contextlib.contextmanager
 def running(
     python: pathlib.Path, module: str, spec: pathlib.Path
 ) -> Iterator[subprocess.Popen[bytes]]:
-    """`python -m module spec`, in the folder of the spec, where `log.txt` has what it says. At the
-    end it is killed, with all that it started."""
+    """Run `python -m MODULE SPEC` in the spec's folder, with its output in `log.txt` there.
+
+    The whole process group is killed when the block ends.
+    """
     with (spec.parent / "log.txt").open("wb") as log:
         child = subprocess.Popen(
             [str(python), "-P", "-m", module, str(spec)],
@@ -43,22 +48,23 @@ def running(
 
 
 def surroundings(python: pathlib.Path) -> dict[str, str]:
-    """Environment variables of a child that runs on this interpreter."""
+    """Return the environment variables for a subprocess that uses this interpreter."""
     found = {**os.environ, "PYTHONHASHSEED": "0"}
     found.pop("PYTHONPATH", None)
-    found.pop("CI", None)  # there, Hypothesis has no database, and HypoFuzz collects nothing
+    # With CI set, Hypothesis has no database, and HypoFuzz collects no tests.
+    found.pop("CI", None)
     if python == pathlib.Path(sys.executable):
         found["PYTHONPATH"] = ROOT
     return found
 
 
 def cpu_s(group: int) -> float:
-    """User and system seconds of all processes of a group, and of those that they waited for."""
+    """Return the user and system CPU seconds of a process group, including its reaped children."""
     ticks = 0
     for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
         try:
             text = path.read_text(encoding="ascii", errors="replace")
-        except OSError:  # it ended meanwhile
+        except OSError:  # the process has exited
             continue
         fields = text.rpartition(")")[2].split()
         if int(fields[2]) == group:
@@ -67,8 +73,10 @@ def cpu_s(group: int) -> float:
 
 
 def hand_to_hypofuzz(file: str, variable: str, spec: str) -> None:
-    """Let HypoFuzz collect `file` by pytest, as its documentation says, and run its tests until
-    somebody ends this process; its workers find the spec by the environment `variable`."""
+    """Run HypoFuzz on the tests in `file` until this process is killed.
+
+    The environment variable named by `variable` passes the spec's path to the HypoFuzz workers.
+    """
     from hypothesis.extra import cli
 
     limits.die_with_parent()

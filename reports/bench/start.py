@@ -1,8 +1,7 @@
-"""How soon a run works: wall time from its command to the first execution, beside plain atheris.
+"""Measures the wall time from a command to its first execution, for fuzzfarm and plain atheris.
 
-Plain atheris is the module `plain` beside this one: a script that imports one check and one
-subject, and finds the same instrumented code. Both sides take turns, so that a busy moment meets
-both.
+The baseline is the module `plain`, which imports one check and one subject and uses the same cached
+instrumented code. The tools alternate, so that load on the machine affects both.
 """
 
 from __future__ import annotations
@@ -28,15 +27,18 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 
 GOALS: Final = {"known": 1.7, "new": 4.0}
-"""The most that a run in a home takes, as a multiple of plain atheris."""
+"""The maximum start-up time as a multiple of plain atheris's, by kind of state directory."""
 LIMIT_S: Final = 120.0
-"""Wall seconds that a start may take."""
+"""Wall seconds to wait for a process to exit after it is terminated."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Measured:
-    """Wall seconds until the first execution, one for each round: of plain atheris, and of a run in
-    a `known` home, in a `new` one, and as the `first` of a user, for whom no code is kept yet."""
+    """Wall seconds until the first execution, with one value for each round.
+
+    `plain` is plain atheris. `known` is fuzzfarm with an existing state directory, `new` with a new
+    one, and `first` with an empty code cache as well, as in a user's first run.
+    """
 
     selection: str
     plain: tuple[float, ...]
@@ -45,13 +47,16 @@ class Measured:
     first: tuple[float, ...]
 
     def ratio(self, home: str) -> float:
-        """Median of a run in this home over the median of plain atheris."""
+        """Return the median of the field `known`, `new` or `first`, divided by that of `plain`."""
         taken: tuple[float, ...] = getattr(self, home)
         return statistics.median(taken) / statistics.median(self.plain)
 
 
 def chosen(selection: str) -> Selected:
-    """The one check that the selection names; FarmError when atheris cannot run just that."""
+    """Return the selected check.
+
+    Raise FarmError unless it is one check that plain atheris can run.
+    """
     (item, *others) = select([selection], discover())
     if others:
         raise FarmError(f"{selection!r} selects {1 + len(others)} checks: name one")
@@ -63,7 +68,7 @@ def chosen(selection: str) -> Selected:
 
 
 def measure(item: Selected, rounds: int, scratch: pathlib.Path) -> Measured:
-    """Times of both sides, which run in turns, once for nothing and then `rounds` times."""
+    """Time the tools in alternation, for one warm-up round and then `rounds` measured rounds."""
     selection = item.name
     taken: dict[str, list[float]] = {"plain": [], "known": [], "new": [], "first": []}
     for number in range(rounds + 1):
@@ -78,7 +83,7 @@ def measure(item: Selected, rounds: int, scratch: pathlib.Path) -> Measured:
                 one_s = _ours_s(selection, home, cache)
             if number:
                 seconds.append(one_s)
-            # A worker that was killed a moment ago may write still.
+            # A worker that was just killed may still be writing files.
             shutil.rmtree(folder, ignore_errors=True)
     return Measured(selection, **{side: tuple(seconds) for side, seconds in taken.items()})
 
@@ -107,7 +112,7 @@ def _plain_s(item: Selected, folder: pathlib.Path) -> float:
     began_s = time.monotonic()
     with _running(command, variables(command[0]), (theirs,)) as child:
         os.close(theirs)
-        with open(events, "rb") as lines:  # noqa: PTH123 - pathlib opens no descriptors
+        with open(events, "rb") as lines:  # noqa: PTH123 - pathlib cannot open a file descriptor
             line = lines.readline()
         child.kill()  # libFuzzer's handler of SIGTERM can deadlock
         _must_be(line, f"plain atheris on {item.name}")
@@ -131,7 +136,7 @@ def _ours_s(selection: str, home: pathlib.Path, variables: Mapping[str, str]) ->
 
 
 def _must_be(line: bytes, selection: str) -> None:
-    """RuntimeError when a side ended before it executed anything."""
+    """Raise RuntimeError if `line` is empty, which means that the tool exited before executing."""
     if not line:
         raise RuntimeError(f"{selection} ended before its first execution")
 
@@ -140,7 +145,7 @@ def _must_be(line: bytes, selection: str) -> None:
 def _running(
     command: list[str], variables: Mapping[str, str], fds: tuple[int, ...] = ()
 ) -> Iterator[subprocess.Popen[bytes]]:
-    """A side; it is ended as soon as it was seen to work."""
+    """Start a process, and terminate it when the block ends."""
     child = subprocess.Popen(
         command,
         stdin=subprocess.DEVNULL,
@@ -157,7 +162,7 @@ def _running(
 
 
 def table(rows: list[Measured]) -> Iterator[str]:
-    """The comparison as lines of text."""
+    """Yield the lines of the results table."""
     yield (
         f"{'selection':32} {'plain':>8} {'known home':>17} {'new home':>17} {'first ever':>17}  "
         "(median wall seconds to the first execution, and times plain atheris)"

@@ -1,6 +1,6 @@
-"""A worker whose check measures no resources: it would do so by the clock, now and then.
+"""Runs a worker without periodic resource measurements, whose timing would depend on the clock.
 
-`python -m fuzzfarm.reports.bench.unmeasured MODULE SPEC` runs a module that takes a spec.
+`python -m fuzzfarm.reports.bench.unmeasured MODULE SPEC` runs MODULE with the spec file.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""Dialogs a second against Valkey: our engine, and boofuzz with its usual settings.
+"""Measures the message sequences per second that the wire engine and default boofuzz send to
+Valkey.
 
-Both have one process that makes dialogs of one request graph, and a private server. Each of ours
-ends with an answered PING; boofuzz does not read what a changed message is answered with.
+Each tool uses one process, the same request graph and a private server. Each of fuzzfarm's
+sequences ends with an answered PING, whereas boofuzz does not read the reply to a mutated message.
 """
 
 from __future__ import annotations
@@ -27,26 +28,26 @@ from fuzzfarm.targets.kv.subjects import valkeylite
 from fuzzfarm.targets.kv.wire.server import PROTECTED
 
 GOAL: Final = 1000.0
-"""Dialogs a second that one worker of ours has to reach."""
+"""The number of message sequences per second that one fuzzfarm worker must reach."""
 SILENCE_S: Final = 60.0
-"""Wall seconds without a word after which a side counts as dead."""
+"""Wall seconds without output after which a tool counts as hung."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Measured:
-    """Dialogs per wall second, one pair for each round."""
+    """Message sequences per wall second of fuzzfarm and boofuzz, with one value for each round."""
 
     ours: tuple[float, ...]
     usual: tuple[float, ...]
 
     @property
     def ratio(self) -> float:
-        """Median over the rounds of ours / usual."""
+        """The median over the rounds of fuzzfarm's rate divided by boofuzz's."""
         return statistics.median(a / b for a, b in zip(self.ours, self.usual, strict=True))
 
 
 def measure(rounds: int, seconds: float, folder: pathlib.Path) -> Measured:
-    """Rates of both sides, which take turns: a busy moment meets both."""
+    """Measure both tools in alternation, so that load on the machine affects both."""
     pairs = []
     for number in range(1, rounds + 1):
         scratch = folder / str(number)
@@ -56,7 +57,7 @@ def measure(rounds: int, seconds: float, folder: pathlib.Path) -> Measured:
 
 
 def _ours(seed: int, seconds: float, scratch: pathlib.Path) -> float:
-    """The rate of a worker, between its first report and the one at the end."""
+    """Return a worker's sequences per second between its first and last progress report."""
     spec = Spec("wire", "fuzzfarm.targets.kv", "wire", "valkeylite", str(scratch), seed=seed)
     worker = Worker(PythonProgram(WORKER, pathlib.Path(sys.executable)), spec)
     reports: list[tuple[float, int]] = []
@@ -78,7 +79,7 @@ def _ours(seed: int, seconds: float, scratch: pathlib.Path) -> float:
 
 
 def _usual(seconds: float, scratch: pathlib.Path) -> float:
-    """The rate of boofuzz, as it counts it."""
+    """Return boofuzz's sequences per second, as boofuzz itself reports them."""
     plain = valkeylite().networked
     if not isinstance(plain, Private):
         raise RuntimeError("this subject has a server of its own")
@@ -90,7 +91,7 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            cwd=scratch,  # where it writes its database
+            cwd=scratch,  # boofuzz writes its database there
             env=variables(sys.executable),
             check=True,
             timeout=seconds + 2 * SILENCE_S,
@@ -101,7 +102,7 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
 
 
 def table(measured: Measured) -> Iterator[str]:
-    """The comparison as lines of text."""
+    """Yield the lines of the results table."""
     yield f"{'':12} {'median':>8}  rounds  (dialogs per second)"
     for name, rates in (("our engine", measured.ours), ("boofuzz", measured.usual)):
         single = " ".join(f"{rate:,.0f}" for rate in rates)

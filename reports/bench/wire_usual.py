@@ -1,8 +1,7 @@
-"""boofuzz as its users run it: the request graph of target kv, and every other setting as it is.
+"""Runs boofuzz with its default settings on the request graph of the target kv.
 
-    python -m fuzzfarm.reports.bench.wire_usual PORT SECONDS
-
-Prints how many dialogs a second it sent. A program of its own, as it imports boofuzz.
+`python -m fuzzfarm.reports.bench.wire_usual PORT SECONDS` prints the number of message sequences
+sent per second. It is a separate program because it imports boofuzz.
 """
 
 from __future__ import annotations
@@ -19,10 +18,10 @@ from fuzzfarm.targets.kv.wire.graph import build
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Send until the time is over."""
+    """Fuzz the server for the given time, print the rate and exit."""
     port, seconds = int(arguments[0]), float(arguments[1])
     with os.fdopen(os.dup(1), "w") as out:
-        os.dup2(2, 1)  # its log
+        os.dup2(2, 1)  # send boofuzz's log to stderr
         connection = boofuzz.TCPSocketConnection("127.0.0.1", port)
         session = boofuzz.Session(target=boofuzz.Target(connection=connection))
         build(session)
@@ -32,7 +31,7 @@ def main(arguments: Sequence[str]) -> int:
                 time.sleep(0.01)
             time.sleep(seconds)
             print(session.exec_speed, file=out, flush=True)
-            os._exit(0)  # it has no other end
+            os._exit(0)  # boofuzz has no other way to stop
 
         threading.Thread(target=tell, daemon=True).start()
         session.fuzz()

@@ -1,1 +1,1 @@
-"""The night: which jobs it has, what came of each, and what the morning reads."""
+"""Nightly runs: planning the jobs, running them and summarizing their results."""

@@ -1,4 +1,4 @@
-"""`fuzz nightly` and `fuzz matrix`: the jobs of a night, run here or given to a CI."""
+"""`fuzz nightly` runs the nightly jobs locally, and `fuzz matrix` lists them for a CI system."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ def nightly(
     home: pathlib.Path | None,
     summary: pathlib.Path | None,
 ) -> int:
-    """Run the jobs of a night here, one after the other: what [tool.fuzzfarm.nightly] selects.
+    """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another on this machine.
 
-    Ends with a table: thresholds beside what was measured. Exit 1 when a job failed, 3 when one did
-    not run or was not measured, 130 when interrupted.
+    At the end, print a table of thresholds and measured values. Exit with code 1 if a job failed, 3
+    if a job did not run or could not be measured, and 130 if interrupted.
     """
     if not 0 < scale <= LARGEST_SCALE:
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
@@ -69,7 +69,7 @@ def nightly(
 @click.option("--json", "as_json", is_flag=True, help="One JSON object, as a matrix of CI has it.")
 @click.option("--scale", type=float, default=1.0, show_default=True, help="Of the times.")
 def matrix(as_json: bool, scale: float) -> None:
-    """Show the jobs of a night, for the machines of a CI."""
+    """List the nightly jobs, so that a CI system can run each on its own machine."""
     jobs = plan(discover(), settings(), scale)
     if as_json:
         click.echo(json.dumps({"include": [record(job) for job in jobs]}))
@@ -78,7 +78,7 @@ def matrix(as_json: bool, scale: float) -> None:
 
 
 def record(job: Job) -> dict[str, Any]:
-    """A job as a machine of a matrix gets it."""
+    """Return a job as an entry of a CI job matrix."""
     return {
         "name": job.name,
         "select": job.text,

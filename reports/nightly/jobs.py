@@ -1,7 +1,8 @@
-"""The jobs of a night: data, made from the targets that there are, so that a new one is among them.
+"""Plans the nightly jobs from the discovered targets, so that new targets are included
+automatically.
 
-The table `[tool.fuzzfarm.nightly]` of the project says what a night runs; without it, all that the
-project offers.
+The project's `[tool.fuzzfarm.nightly]` table selects what runs. Without the table, all of the
+project's targets and Hypothesis tests run.
 """
 
 from __future__ import annotations
@@ -23,50 +24,53 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
 
 MINUTES: Final = 5.0
-"""Budget of a hunt, unless the project says another."""
+"""Default time budget of a fuzzing job, in minutes."""
 TABLE: Final = "tool.fuzzfarm.nightly"
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9_.]+")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Job:
-    """One job of a night: what a machine of its own can do."""
+    """One job of a nightly run. A job can run on a separate machine."""
 
     name: str
-    """Name that no other job of the night has; files and artifacts can have it."""
+    """A unique name that is safe to use for files and artifacts."""
     select: tuple[str, ...]
-    """Selections that `fuzz run` takes."""
+    """The selections to pass to `fuzz run`."""
     minutes: float | None
-    """Budget; None: it ends by itself."""
+    """The time budget, or None for a job that runs to completion."""
     needs: tuple[str, ...] = ()
-    """Requirements of its subject, such as `redis>=5` or `program:redis-server`."""
+    """Requirements of the job's subjects, such as `redis>=5` or `program:redis-server`."""
     thresholds: tuple[tuple[str, str], ...] = ()
-    """Scenario and what it has to reach."""
+    """Pairs of a scenario's name and the threshold that it must meet."""
 
     @property
     def text(self) -> str:
-        """The selections as a shell takes them."""
+        """The selections, quoted for a shell."""
         return shlex.join(self.select)
 
     @property
     def timeout_minutes(self) -> int:
-        """Minutes after which a machine gives up on it: more than it takes with all set-up."""
+        """The CI timeout of the job in minutes, which leaves time for set-up."""
         return 60 if self.minutes is None else int(self.minutes) + 15
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Settings:
-    """Settings of a project for its nights."""
+    """The settings in `[tool.fuzzfarm.nightly]`."""
 
     select: tuple[str, ...] = ()
     minutes: float = MINUTES
-    """Budget of each hunt on a machine of its own."""
+    """Time budget of each fuzzing job, unless `total_minutes` shortens it."""
     total_minutes: float = math.inf
-    """Minutes for a whole night on one machine."""
+    """Time budget for all jobs together, when they run on one machine."""
 
 
 def settings(start: pathlib.Path | None = None) -> Settings:
-    """The table of the project around `start`; FarmError when something in it is wrong."""
+    """Read the nightly settings of the project that contains `start`.
+
+    Raise FarmError if invalid.
+    """
     project = find_project(start or pathlib.Path.cwd())
     if project is None:
         return Settings()
@@ -80,8 +84,10 @@ def settings(start: pathlib.Path | None = None) -> Settings:
 
 
 def plan(registry: Registry, asked: Settings, scale: float = 1.0) -> list[Job]:
-    """The jobs: for each target its checks together, and each of its suites by itself; where the
-    project says nothing else, also its Hypothesis tests. `scale` makes budgets longer or shorter.
+    """Return the nightly jobs, with their time budgets multiplied by `scale`.
+
+    Each target gets one job for all its fuzzing checks and one job for each suite. If the settings
+    have no `select`, one more job runs the project's Hypothesis tests.
     """
     texts = asked.select or own_targets(registry)
     tests = () if asked.select else own_tests()
@@ -124,5 +130,5 @@ def _needs(items: Sequence[Selected]) -> tuple[str, ...]:
 
 
 def _named(text: str) -> str:
-    """A selection as a name: letters, digits and dashes."""
+    """Convert a selection to a job name by replacing unsafe characters with dashes."""
     return _UNSAFE.sub("-", text).strip("-.")

@@ -1,4 +1,4 @@
-"""Runs the jobs of a night on this machine, one after the other, each as `fuzz run` by itself."""
+"""Runs the nightly jobs one after another on this machine, each as a separate `fuzz run`."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from fuzzfarm.reports.nightly.results import MISSING, Result, result
 
 INTERRUPTED: Final = "interrupted"
 LEAST: Final = 0.2
-"""Part of its budget that a hunt gets however late it is, so that every target has some."""
+"""Fraction of its budget that a fuzzing job gets even when time is short, so every target runs."""
 
 
 def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) -> list[Result]:
     """Run the jobs and return their results. The output of each run goes to stderr.
 
-    Suites come first, since nobody knows how long they take; hunts share the time that is left.
-    After a signal, the current job ends in order and no other one starts.
+    Suites run first, because their duration is unknown. The fuzzing jobs share the remaining time.
+    After a signal, the current job shuts down cleanly and no further job starts.
     """
     end_s = time.monotonic() + total_minutes * 60
     ordered = sorted(jobs, key=lambda job: job.minutes is not None)
@@ -36,7 +36,7 @@ def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) ->
         left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
         timed = shared(job, left)
         played.append((timed, INTERRUPTED if signals.received() else _played(timed, home, scale)))
-    # A night is long, and crashes of its first jobs may have been merged by now.
+    # Crashes from the first jobs may have been merged while the later jobs ran.
     found = any(isinstance(run, Run) and run.crashes for _, run in played)
     aliases = Aliases(one for one in (crashes(home) if found else ()) if isinstance(one, Crash))
     return [
@@ -46,7 +46,8 @@ def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) ->
 
 
 def shared(job: Job, left_minutes: float) -> Job:
-    """The job with its budget, or with its part of what is left when that is less."""
+    """Return the job with its budget cut to `left_minutes`, but not below `LEAST` of that
+    budget."""
     if job.minutes is None:
         return job
     minutes = min(job.minutes, max(left_minutes, LEAST * job.minutes))
@@ -54,7 +55,7 @@ def shared(job: Job, left_minutes: float) -> Job:
 
 
 def _played(job: Job, home: Home, scale: float) -> Run | str:
-    """Run a job, and return its run or the reason why it has none."""
+    """Run a job, and return its `Run`, or an error message if it wrote no event log."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()
     before = journals(home).keys()

@@ -1,4 +1,4 @@
-"""Result of a job of a night, as its run's journal says: threshold beside measured. Pure."""
+"""Derives the result of a nightly job from its event log, with thresholds and measured values."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from fuzzfarm.targets.toolkit import machine_load
 
 PASSED, FAILED, MISSING = "passed", "FAILED", "DID NOT RUN"
 NOT_MEASURED = "NOT MEASURED"
-"""States of a job. In the last one, the machine was too busy to measure one of its scenarios."""
+"""The states of a job. `NOT_MEASURED` means that the machine was too busy to measure a scenario."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """One thing that was measured."""
+    """One measurement and its threshold."""
 
     what: str
     threshold: str
@@ -31,15 +31,15 @@ class Result:
     job: Job
     state: str
     reason: str = ""
-    """Why it did not run; empty when it did."""
+    """The reason why the job did not run, or an empty string if it ran."""
     wall_s: float = 0.0
     rows: tuple[Row, ...] = ()
     crashes: tuple[str, ...] = ()
-    """Ids of the crashes that failed it."""
+    """IDs of the crashes that made the job fail."""
 
 
 def result(job: Job, run: Run | None) -> Result:
-    """Facts from the journal of a job's run; None: there is none."""
+    """Return the result of a job. `run` is None if the job left no event log."""
     if run is None:
         return Result(job, MISSING, "it did not report")
     if run.finished is None:
@@ -65,7 +65,7 @@ def _rows(job: Job, run: Run) -> Iterator[Row]:
         failing = "fails" if test.failures else ""
         threshold = thresholds.get(test.test, "it never fails")
         yield Row(test.test, threshold, test.note or failing or counted(test.executions, "case"))
-    if job.minutes is None or run.finished is None:  # a suite says itself what came of it
+    if job.minutes is None or run.finished is None:  # a suite has only the rows of its scenarios
         return
     executions = sum(item.totals.executions for item in run.jobs.values() if item.totals)
     new = len(run.finished.new_crashes) + len(run.finished.regressed_crashes)

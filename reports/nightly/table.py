@@ -1,4 +1,4 @@
-"""The results of a night as a table, for a terminal or as Markdown. Pure."""
+"""Formats the results of a nightly run as a table, in plain text or Markdown."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ HEAD = ("job", "result", "time", "what", "threshold", "measured")
 
 
 def text(results: Sequence[Result]) -> str:
-    """Lines for a terminal, one for each thing that was measured."""
+    """Return the plain-text table, with one line for each measurement."""
     rows = [HEAD, *_rows(results)]
     widths = [max(len(row[column]) for row in rows) for column in range(len(HEAD) - 1)]
     lines = ["  ".join([*(f"{cell:{width}}" for cell, width in zip(row, widths, strict=False)),
@@ -24,8 +24,10 @@ def text(results: Sequence[Result]) -> str:
 
 
 def markdown(results: Sequence[Result], links: Mapping[str, str] = MappingProxyType({})) -> str:
-    """A page for the summary of a CI run; what failed comes first. `links`: Markdown of where more
-    of a job is, by its name."""
+    """Return the Markdown table for a CI summary, with failed jobs first.
+
+    `links` maps a job's name to Markdown links to its log and files.
+    """
     order = sorted(results, key=lambda one: (one.state == PASSED, one.state != FAILED))
     lines = [f"## {total(results)}", "", f"| {' | '.join(HEAD)} | |", "|---" * len(HEAD) + "|---|"]
     lines += [
@@ -37,13 +39,13 @@ def markdown(results: Sequence[Result], links: Mapping[str, str] = MappingProxyT
 
 
 def exit_code(results: Sequence[Result]) -> int:
-    """1 when a job failed, 3 when one did not run or was not measured, else 0."""
+    """Return 1 if a job failed, 3 if a job did not run or was not measured, and otherwise 0."""
     states = {one.state for one in results}
     return 1 if FAILED in states else MissingError.exit_code if states - {PASSED} else 0
 
 
 def total(results: Sequence[Result]) -> str:
-    """Count of the jobs that passed, and of those that did not."""
+    """Return a line that counts the jobs in each state."""
     failed = sum(one.state == FAILED for one in results)
     unmeasured = sum(one.state == NOT_MEASURED for one in results)
     missing = sum(one.state not in (PASSED, FAILED, NOT_MEASURED) for one in results)

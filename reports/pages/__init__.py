@@ -1,1 +1,1 @@
-"""The HTML page of a home: one file that needs no network, or served live."""
+"""The HTML report of a state directory, as a self-contained file or as a live page."""

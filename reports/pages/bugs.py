@@ -1,4 +1,4 @@
-"""A crash as a page shows it: a row, and all that its fold has. Pure."""
+"""Prepares a crash for the HTML report, which shows a table row and expandable details."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ URGENCY: Final = (
     "accepted",
     "fixed",
 )
-"""States in the order in which people should look at them."""
+"""The crash states, from most to least urgent."""
 MOST_STEPS: Final = 60
 LITERAL_BYTES: Final = 600
-"""Size of the longest input that is written into a test."""
+"""Size in bytes of the largest input that the suggested test includes as a literal."""
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Moment:
-    """A step of a cluster: its virtual time in seconds, and the nodes that it names."""
+    """One step of a simulated cluster, with its virtual time in seconds and the nodes involved."""
 
     step: str
     time: str
@@ -43,7 +43,11 @@ class Moment:
 
 
 class Bug:
-    """A crash. `accepted` says why it is tolerated; `option` ends its commands."""
+    """A crash as the report shows it.
+
+    `accepted` is the reason why the crash was accepted, if it was. `option` is appended to the
+    commands that the report suggests.
+    """
 
     def __init__(self, crash: Crash, accepted: str | None, option: str) -> None:
         self.crash, self.example = crash, crash.example
@@ -54,18 +58,18 @@ class Bug:
         head, _, rest = self.example.failure.text.partition("\n\n")
         is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
         self.program = head.splitlines() if is_case else []
-        """Lines of what a test case of Hypothesis does."""
+        """The lines of the failing Hypothesis test case, if the failure has one."""
 
     @property
     def title(self) -> tuple[str, str]:
-        """What failed, and the values that its message has."""
+        """The title in two parts: what failed, and the details of this occurrence."""
         whole, about = self.crash.title, self.example.failure.about
         at = whole.find(": ", len(about))
         return (whole, "") if at < 0 else (whole[:at], whole[at:])
 
     @property
     def input(self) -> str:
-        """The smallest input in one line."""
+        """A one-line preview of the smallest input."""
         if steps := [line for line in self.program if line.startswith("state.")]:
             return " → ".join(
                 line[6:].partition("(")[0] for line in steps[:12] if "teardown" not in line
@@ -78,24 +82,25 @@ class Bug:
 
     @property
     def literal(self) -> str:
-        """The input as Python writes it; empty when it is long."""
+        """The input as a Python literal, or an empty string if it is too long."""
         return repr(self.crash.data) if len(self.crash.data) <= LITERAL_BYTES else ""
 
     @property
     def parts(self) -> Parts:
-        """What its id is made of, beside target and package."""
+        """The parts of the failure that, with the target and the package, determine the crash
+        ID."""
         return parts(self.example.failure, self.example.own)
 
     @property
     def calls(self) -> list[Frame]:
-        """The innermost calls of the subject's own code, where the failure began."""
+        """The innermost stack frames in the subject's own code, from the original exception."""
         failure = resolved(self.example.failure)
         sieve = Sieve(failure, self.example.own)
         return [*sieve.names(origin(failure, sieve).frames)[-4:]] if self.call else []
 
     @functools.cached_property
     def dialog(self) -> dialogs.Dialog:
-        """The last messages, if its input is a dialog with a server."""
+        """The last messages of the input, if it is a message sequence for a server."""
         try:
             return dialogs.read(self.crash.data)[-MOST_STEPS:]
         except ValueError:
@@ -103,13 +108,14 @@ class Bug:
 
     @functools.cached_property
     def timeline(self) -> list[Moment]:
-        """The last steps, if its program has the marks of `targets.toolkit.world.marks`."""
+        """The last steps of the test case, if it has marks from `targets.toolkit.world.marks`."""
         found: list[Moment] = []
         marks: list[re.Match[str]] = []
         for line in self.program:
             if mark := _MARK.fullmatch(line):
                 marks.append(mark)
-            elif line.startswith("state."):  # Hypothesis tells a step once it has run
+            # Hypothesis prints a step after running it, so the step's marks come first.
+            elif line.startswith("state."):
                 found.append(
                     Moment(line[6:], marks[0][1] if marks else "", [it[2] for it in marks])
                 )
@@ -118,12 +124,12 @@ class Bug:
 
     @property
     def nodes(self) -> list[str]:
-        """The lanes of its timeline."""
+        """The names of the nodes that get a column in the timeline."""
         return sorted({node for moment in self.timeline for node in moment.nodes})[:10]
 
 
 def place(call: Frame) -> str:
-    """File and line of a call, the same on every machine."""
+    """Return a frame's location as `file:line`, without machine-specific parent folders."""
     folders = call.file.replace("\\", "/").split("/")
     depth = call.module.count(".") + 1 + (folders[-1] == "__init__.py")
     return f"{'/'.join(folders[-depth:]) or call.module}:{call.line}"

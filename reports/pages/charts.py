@@ -1,4 +1,4 @@
-"""Charts as SVG, drawn by pygal; colours and fonts are those of the page. Pure."""
+"""Draws SVG charts with pygal. Colours and fonts come from the page's style sheet."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any, Final
 import pygal
 from markupsafe import Markup
 
-# pygal adds a finder for its maps, of a kind that makes Python 3.11 warn at each failed import.
+# pygal installs an import finder for its maps, which makes Python 3.11 warn at every failed import.
 sys.meta_path[:] = [finder for finder in sys.meta_path if type(finder).__module__ != "pygal"]
 
 Points = Sequence[tuple[float, float]]
@@ -20,11 +20,11 @@ _PLAIN: Final[dict[str, Any]] = {
     **{"width": 360, "height": 190, "margin": 6, "margin_right": 16},
 }
 _UNSEEN: Final = re.compile(r"<(desc|title)\b.*?</\1>|(?<=\.\d)\d+(?=[^<>]*>)")
-"""What pygal writes for its scripts, and digits of coordinates that no screen shows."""
+"""Matches elements that only pygal's scripts use, and coordinate digits too fine to be visible."""
 
 
 def short(number: float) -> str:
-    """A number in few letters, such as `1.2M`."""
+    """Format a number compactly, such as `1.2M`."""
     for size, letter in ((1e9, "G"), (1e6, "M"), (1e3, "k")):
         if number >= size:
             return f"{number / size:.3g}{letter}"
@@ -32,8 +32,10 @@ def short(number: float) -> str:
 
 
 def curves(lines: Sequence[Points], marks: Points, told: str, *, by_powers: bool) -> Markup:
-    """Lines from the origin, with rings at the `marks`; `told` is read out in its place.
-    `by_powers`: each step to the right is ten times as much."""
+    """Draw a line chart that starts at the origin, with circles at `marks`.
+
+    `alt_text` is for screen readers. `by_powers` makes the x axis logarithmic.
+    """
     if by_powers:
         *lines, marks = ([(math.log10(max(x, 1)), y) for x, y in it] for it in (*lines, marks))
     xs, ys = (_ticks(max((it[at] for line in lines for it in line), default=0)) for at in (0, 1))
@@ -48,7 +50,7 @@ def curves(lines: Sequence[Points], marks: Points, told: str, *, by_powers: bool
 
 
 def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], told: str) -> Markup:
-    """A stack of the `parts` above each label; a few of the labels are shown."""
+    """Draw a stacked bar chart of `parts` with one bar per label. At most six labels are shown."""
     ys = _ticks(max(map(sum, zip(*parts.values(), strict=True))))
     chart = pygal.StackedBar(**_PLAIN, range=(0, ys[-1]["value"]), y_labels=ys)
     every = math.ceil(len(labels) / 6)
@@ -59,7 +61,7 @@ def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], told: str
 
 
 def _ticks(most: float) -> list[dict[str, Any]]:
-    """Round numbers from 0 to `most` or a little beyond."""
+    """Return axis ticks at round numbers from 0 to `most` or slightly above."""
     most = max(most, 2)
     power = max(10 ** math.floor(math.log10(most / 5)), 1)
     step = next(power * times for times in (1, 2, 5, 10) if 5 * power * times >= most)

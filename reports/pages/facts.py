@@ -1,4 +1,4 @@
-"""What a page is made of, read from a home; a file that has not changed is not read again."""
+"""Reads the data for the HTML report from a state directory, and caches unchanged files."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.journals import journals, thinned
 
 POINTS: Final = 60
-"""Points of the curve of a job, at most."""
+"""Maximum number of progress events in a job's chart."""
 T = TypeVar("T")
 
 
 @dataclasses.dataclass(slots=True)
 class Curve:
-    """The course of one job."""
+    """The progress of one job over time."""
 
     points: list[Progress | JobFinished] = dataclasses.field(default_factory=list)
     finds: set[int] = dataclasses.field(default_factory=set)
@@ -31,7 +31,7 @@ class Curve:
 
 
 class Facts:
-    """The crashes and runs of a home. `problems` has a line for what could not be read."""
+    """The crashes and runs in a state directory. `problems` describes the unreadable files."""
 
     def __init__(self, home: Home) -> None:
         self.home = home
@@ -39,7 +39,7 @@ class Facts:
         self._kept: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
 
     def crashes(self) -> list[Crash]:
-        """All crashes that can be read."""
+        """Return all readable crashes."""
         found: dict[str, Crash] = {}
         told = self.problems[self.home.crashes] = []
         try:
@@ -58,12 +58,12 @@ class Facts:
         return [*found.values()]
 
     def runs(self) -> list[Run]:
-        """Return all runs without their course, the oldest first, with the current crash IDs."""
+        """Return all runs, oldest first, with current crash IDs and without chart data."""
         aliases = Aliases(self.crashes())
         paths = journals(self.home).values()
         found = [aliases.follow(self._cached(path, _brief)) for path in paths]
         found.sort(key=lambda run: (run.first_s or 0.0, run.name))
-        # That a run has no end yet is told beside it.
+        # The table of runs already shows that a run has not finished.
         lines = (
             (run, line) for run in found for line in run.problems if "no RunFinished" not in line
         )
@@ -71,7 +71,7 @@ class Facts:
         return found
 
     def curves(self, run: Run) -> dict[str, Curve]:
-        """Job → its course in a run."""
+        """Return the chart data of each job in a run, by job name."""
         return self._cached(self.home.run(run.name) / "events.jsonl", _curves)
 
     def _cached(self, path: pathlib.Path, read: Callable[[pathlib.Path], T]) -> T:
@@ -82,7 +82,7 @@ class Facts:
 
 
 def stamp(path: pathlib.Path) -> tuple[int, int] | None:
-    """What changes with a file, or with the names in a folder; None: it is not there."""
+    """Return a path's modification time and size to detect changes, or None if it is missing."""
     try:
         status = path.stat()
     except OSError:
@@ -91,7 +91,7 @@ def stamp(path: pathlib.Path) -> tuple[int, int] | None:
 
 
 def folded(path: pathlib.Path, points: int, hear: Callable[[Said], object] = id) -> Run:
-    """The run of a journal, with so many points of each job's course."""
+    """Read a run from its event log, with at most `points` progress events per job."""
     try:
         return fold(path.parent.name, thinned(path, points), hear)
     except OSError as error:

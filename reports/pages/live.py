@@ -1,7 +1,7 @@
-"""Serves the page on loopback, and tells open ones what changes, by server-sent events.
+"""Serves the HTML report on loopback, and updates open pages with server-sent events.
 
-It only reads the home. A new crash is told at once; charts are drawn again so seldom that a run
-beside it loses less than a hundredth of one core.
+The server only reads the state directory. It sends a new crash immediately, but redraws charts so
+rarely that it takes less than 1% of one core from a concurrent run.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from fuzzfarm.reports.pages.page import Page
 
 LOOK_S: Final = 0.5
 REST_S: Final = 3.0
-"""Seconds between two looks at the journals, at least."""
+"""Minimum time between two reads of the event logs, in seconds."""
 SHARE: Final = 0.007
-"""Part of the time that those looks may take."""
+"""Maximum fraction of the time to spend on reading the event logs and redrawing."""
 _OWN: Final = ("127.0.0.1", "localhost")
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """The server of one page. OSError when it cannot have its port."""
+    """The HTTP server for one report. Creating it raises OSError if the port is unavailable."""
 
     def __init__(self, port: int, home: Home, page: Page) -> None:
         super().__init__((_OWN[0], port), _Handler)
@@ -44,7 +44,7 @@ class Server(http.server.ThreadingHTTPServer):
         self._next_s = 0.0
 
     def parts(self) -> dict[str, object]:
-        """The parts of the page that change, as they are now; all readers share the work."""
+        """Return the current contents of the page's changing parts. All clients share one cache."""
         with self.lock:
             began_s, is_due = time.thread_time(), time.monotonic() >= self._next_s
             before, self._crashes = self._crashes, stamp(self._home.crashes)
@@ -67,14 +67,14 @@ class Server(http.server.ThreadingHTTPServer):
 
 
 class OfLatestRun(Metrics):
-    """The metrics of the run whose journal was written last, read when they are asked for."""
+    """The Prometheus metrics of the most recently updated run, read again for every request."""
 
     def __init__(self, home: Home) -> None:
         super().__init__()
         self._home = home
 
     def collect(self) -> Iterator[Metric]:
-        """The metrics as they are now."""
+        """Return the current metrics."""
         metrics = Metrics()
         for path in sorted(journals(self._home).values(), key=lambda it: stamp(it) or ())[-1:]:
             folded(path, 1, metrics.hear)
@@ -86,7 +86,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         with contextlib.suppress(ConnectionError):
-            # A foreign page can have its own name lead to this address.
+            # Check the Host header to prevent DNS rebinding attacks from other sites.
             if self.headers.get("Host", "").partition(":")[0] not in _OWN:
                 self.send_error(403, "ask for 127.0.0.1 or localhost")
             elif self.path == "/events":
@@ -113,7 +113,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         told: dict[str, object] = {}
         while self.server.fileno() >= 0:
             news = {name: it for name, it in self.server.parts().items() if told.get(name) != it}
-            # Without news a comment, which fails once the reader has left.
+            # Without changes, send a comment, so that the write fails once the client has
+            # disconnected.
             self.wfile.write(f"data: {json.dumps(news)}\n\n".encode() if news else b":\n\n")
             told |= news
             time.sleep(LOOK_S)

@@ -1,7 +1,7 @@
-"""The page: the same facts give the same bytes, and no home makes it larger than `MOST_BYTES`.
+"""Renders the HTML report. The output is deterministic and never larger than `MOST_BYTES`.
 
-All of its HTML comes from templates, which escape what subjects said. Rows and folds of bugs are
-compressed within it, and its script shows those that are asked for.
+All HTML comes from templates, which escape text from subjects. The rows and details of the bugs are
+embedded in compressed form, and the page's script shows them on demand.
 """
 
 from __future__ import annotations
@@ -36,15 +36,17 @@ from fuzzfarm.triage.text import moment, safe
 
 MOST_BYTES: Final = 1_490_000
 RUNS_BYTES: Final = 500_000
-"""Part of it that targets, suites and history may take."""
+"""Maximum size of the sections on targets, suites and history together."""
 FIRST_ROWS: Final = 25
-"""Rows that are shown at first, and without the script."""
+"""Number of rows that are shown initially, and when JavaScript is disabled."""
 _FOLDER: Final = pathlib.Path(__file__).with_name("templates")
 
 
 def cut(text: str, most: int = 300) -> Markup:
-    """Anybody's text as HTML of about so many letters: none of them hidden, none that turns others
-    round."""
+    """Return untrusted text as HTML, truncated to about `most` characters.
+
+    Secrets are masked. Invisible characters and those that change the text direction are escaped.
+    """
     shown = safe(mask(text[: 2 * most])[: most + 1], keep="\n")
     return Markup.escape(
         shown if len(shown) <= most and len(text) <= 2 * most else f"{shown[:most]}…"
@@ -65,18 +67,18 @@ _TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wanted:
-    """What a page is to be. `option` ends its commands: ` --home DIR`, or nothing."""
+    """The options of a report. `option` is ` --home DIR` or empty, and is appended to commands."""
 
     option: str = ""
     run: str | None = None
-    """Name of the only run that it shows; None: the latest of each job."""
+    """Name of the only run to show, or None to show the latest run of each job."""
     public: bool = False
-    """Whether it leaves out the crashes that are never filed in public."""
+    """Whether to leave out sensitive crashes, which are never filed as public issues."""
     live: bool = False
 
 
 class Page:
-    """The page of a home, whose parts can be made again when the home has changed."""
+    """The HTML report of a state directory. Its parts can be rendered again after a change."""
 
     def __init__(self, facts: Facts, registry: Registry, wanted: Wanted) -> None:
         self._facts, self._registry, self._wanted = facts, registry, wanted
@@ -84,13 +86,13 @@ class Page:
         self._bugs: list[Bug] = []
         self._runs: list[Run] = []
         self._drawn: dict[Bug, tuple[dict[str, object], str]] = {}
-        """Row and fold of each bug."""
+        """The rendered table row and details of each bug."""
         self._withheld = 0
         self._rulings: list[str] = []
-        """Why rulings could not be read."""
+        """Errors from reading the triage decisions."""
 
     def whole(self) -> str:
-        """The HTML of the page."""
+        """Return the complete HTML document."""
         self.read_bugs()
         script = (_FOLDER / "page.js").read_text(encoding="utf-8")
         parts = {
@@ -108,7 +110,7 @@ class Page:
         return _rendered("page.html", **parts, packed=self.packed(room))
 
     def read_bugs(self) -> None:
-        """Read the crashes again, the most urgent first."""
+        """Reload the crashes and sort them by urgency."""
         wanted, crashes = self._wanted, self._facts.crashes()
         if wanted.run is not None:
             crashes = [it for it in crashes if wanted.run in (r.partition(AS)[0] for r in it.runs)]
@@ -126,13 +128,14 @@ class Page:
         self._drawn = {bug: self._drawn.get(bug) or self._draw(bug) for bug in self._bugs}
 
     def packed(self, room_bytes: int = MOST_BYTES) -> dict[str, object]:
-        """Rows and folds of as many bugs as fit, and the number of all."""
+        """Return the compressed rows and details of as many bugs as fit, and the total bug
+        count."""
         rows = _packed([row for row, _ in self._drawn.values()], room_bytes * 2 // 3)
         folds = _packed([fold for _, fold in self._drawn.values()], room_bytes - len(rows))
         return {"rows": rows, "folds": folds, "count": len(self._bugs)}
 
     def runs(self) -> Markup:
-        """The HTML of targets, suites and history, from the journals as they are now."""
+        """Reload the event logs and render the sections on targets, suites and history."""
         self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
         jobs, most = runs.latest(self._runs), 32
         days = runs.days(self._runs, [bug.crash for bug in self._bugs])
@@ -151,7 +154,7 @@ class Page:
         return html
 
     def summary(self) -> Markup:
-        """The HTML of the figures at the top, and of what could not be read."""
+        """Render the totals at the top of the page and the list of unreadable files."""
         totals = [job.totals for run in self._runs for job in run.jobs.values() if job.totals]
         return _rendered(
             "summary.html",
@@ -200,7 +203,7 @@ def _rendered(name: str, **parts: object) -> Markup:
 
 
 def _packed(items: Sequence[object], room_bytes: int) -> str:
-    """The first items that fit, as compressed JSON in base64."""
+    """Return as many leading items as fit in the size limit, as compressed JSON in base64."""
     while True:
         text = base64.b64encode(zlib.compress(json.dumps(items).encode())).decode()
         if len(text) <= room_bytes or not items:

@@ -1,4 +1,4 @@
-"""Runs as a page shows them: the latest course of each target, suites, and day after day."""
+"""Prepares runs for the HTML report: each target's latest progress, suite results and history."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.triage.text import moment
 
 COLOURS: Final = 8
-"""Jobs of one target that get a line, those that had most time."""
+"""Maximum number of lines in a target's charts. The jobs that ran longest are drawn."""
 MOST_DAYS: Final = 60
 _AXES: Final = {
     "Branches reached, by seconds of work": ("active_s", "edges"),
@@ -30,19 +30,19 @@ _AXES: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Latest:
-    """A job in the last run that had it."""
+    """A job and the latest run that included it."""
 
     run: Run
     job: Job
 
     @property
     def active_s(self) -> float:
-        """Seconds that it worked."""
+        """The time that the job ran, in seconds."""
         return self.job.totals.active_s if self.job.totals else 0.0
 
 
 def latest(runs: Sequence[Run]) -> list[Latest]:
-    """Each job once; one that had no turn does not hide what it did before."""
+    """Return the latest result of each job. A run that never started a job does not replace it."""
     found: dict[str, Latest] = {}
     for run in runs:
         for name, job in run.jobs.items():
@@ -52,7 +52,7 @@ def latest(runs: Sequence[Run]) -> list[Latest]:
 
 
 def targets(jobs: Sequence[Latest]) -> dict[str, list[Latest]]:
-    """Target → its jobs but suites, those with most time first."""
+    """Group the jobs by target, longest running first. Suites without coverage are left out."""
     found = collections.defaultdict(list)
     for one in jobs:
         if one.job.refused or not one.job.tests or (one.job.totals and one.job.totals.edges):
@@ -61,7 +61,7 @@ def targets(jobs: Sequence[Latest]) -> dict[str, list[Latest]]:
 
 
 def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]]:
-    """Captions and charts of the jobs of one target."""
+    """Yield the caption and SVG of each chart for one target's jobs."""
     curves = [facts.curves(one.run).get(one.job.name, Curve()) for one in jobs[:COLOURS]]
     for caption, fields in _AXES.items():
         lines = [[*map(operator.attrgetter(*fields), curve.points)] for curve in curves]
@@ -75,7 +75,7 @@ def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]
 def suites(
     jobs: Sequence[Latest], registry: Registry
 ) -> Iterator[tuple[Latest, SuiteTestFinished, str]]:
-    """Each scenario or test, with its threshold."""
+    """Yield each scenario or test with its job and its threshold."""
     for one in jobs:
         target, _, check = one.job.name.partition("@")[0].partition(":")
         found = registry.found.get(target)
@@ -85,7 +85,7 @@ def suites(
 
 @dataclasses.dataclass(slots=True)
 class Day:
-    """The runs of one day in UTC, and the ids of the crashes whose state changed on it."""
+    """The run totals of one UTC day, and the IDs of the crashes whose state changed on that day."""
 
     runs: int = 0
     executions: int = 0
@@ -95,7 +95,7 @@ class Day:
 
 
 def days(runs: Sequence[Run], crashes: Sequence[Crash]) -> dict[str, Day]:
-    """The last days by their dates, the oldest first."""
+    """Return the latest `MOST_DAYS` days with activity, by date, oldest first."""
     found = collections.defaultdict[str, Day](Day)
     ids = {name: crash.id for crash in crashes for name in (*crash.aliases, crash.id)}
     for run in runs:
@@ -111,13 +111,14 @@ def days(runs: Sequence[Run], crashes: Sequence[Crash]) -> dict[str, Day]:
     for crash in crashes:
         found[moment(crash.first_s)[:10]].new.add(crash.id)
         if (state := crash.state) in ("fixed", "regressed") and (state, crash.id) not in told:
-            day = found[moment(max(it.time_s for it in crash.trials.values()))[:10]]  # by `verify`
+            # The state was changed by `triage verify` rather than by a run.
+            day = found[moment(max(it.time_s for it in crash.trials.values()))[:10]]
             (day.fixed if state == "fixed" else day.back).add(crash.id)
     return dict(sorted(found.items())[-MOST_DAYS:])
 
 
 def history(found: dict[str, Day]) -> Iterator[tuple[str, Markup]]:
-    """Captions and charts of the days."""
+    """Yield the caption and SVG of each chart of daily totals."""
     labels, each = [date[5:] for date in found], found.values()
     changes = {it: [len(getattr(day, it)) for day in each] for it in ("new", "back", "fixed")}
     work = {"executions": [day.executions for day in each]}

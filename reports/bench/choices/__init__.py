@@ -1,1 +1,1 @@
-"""How soon a known deep bug is found: our choices engine against the usual ways, CPU for CPU."""
+"""Compares the CPU time that the choices engine and other tools need to find known deep bugs."""

@@ -1,4 +1,4 @@
-"""The tests of the race: which code each is about, and what counts as its bug."""
+"""The cases of `fuzz bench choices`: the code that each tests and the exception that is its bug."""
 
 from __future__ import annotations
 
@@ -10,43 +10,43 @@ from typing import Any, Final
 
 _HERE: Final = __name__.rpartition(".")[0]
 ANY: Final = ""
-"""Stands for an exception of any type."""
+"""The value of `Case.error` that matches every exception type."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Plant:
-    """A line of a package that is replaced by another one; it must be there exactly once."""
+    """A text replacement in a package's source. `old` must occur exactly once in the file."""
 
     file: str
-    """Below `site-packages`."""
+    """The file's path relative to `site-packages`."""
     old: str
     new: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """One test. Its file is the module of `checks` with its name; the same for all sides."""
+    """One benchmark case. Every tool runs the same test, which is the module `checks.NAME`."""
 
     name: str
     error: str
     """Name of the exception's type, or `ANY`."""
     message: str
-    """What the exception's text begins with."""
+    """The prefix of the exception's message."""
     package: str = ""
-    """`NAME==VERSION`; empty: the module of `subjects` with the case's name."""
+    """The package to test as `NAME==VERSION`, or empty to test the module `subjects.NAME`."""
     modules: tuple[str, ...] = ()
     """Modules of the package that are instrumented."""
     plant: Plant | None = None
     fixed: str = ""
-    """`NAME==VERSION` that has the bug no more; empty: the package without the plant."""
+    """A `NAME==VERSION` in which the bug is fixed, or empty if the bug is injected."""
 
     @property
     def instrument(self) -> tuple[str, ...]:
-        """Modules whose coverage counts; nothing else is instrumented."""
+        """The modules to instrument for coverage."""
         return self.modules or (f"{_HERE}.subjects.{self.name}",)
 
     def is_bug(self, error: BaseException) -> bool:
-        """Whether this exception is the bug."""
+        """Return whether the exception is this case's bug."""
         return self.error in (ANY, type(error).__name__) and str(error).startswith(self.message)
 
 
@@ -136,17 +136,17 @@ CASES: Final = (
 
 
 def case_named(name: str) -> Case:
-    """The case of that name."""
+    """Return the case with this name."""
     return next(case for case in CASES if case.name == name)
 
 
 def module_of(case: Case) -> Any:
-    """The case's file, imported; a package that it is about must be there."""
+    """Import and return the case's test module. The package that it tests must be installed."""
     return importlib.import_module(f"{_HERE}.checks.{case.name}")
 
 
 def test_of(case: Case, **terms: Any) -> Any:
-    """The case as a Hypothesis test without parameters, under these settings."""
+    """Return the case as a Hypothesis test without parameters, with `terms` as its settings."""
     from hypothesis import settings
     from hypothesis.stateful import get_state_machine_test
 
@@ -157,13 +157,15 @@ def test_of(case: Case, **terms: Any) -> Any:
 
 
 def replace(plant: Plant, site_packages: pathlib.Path) -> None:
-    """Change a package, as a new file: other links to the old one stay as they are. ValueError
-    when what is to be replaced is not there exactly once."""
+    """Apply a replacement to an installed package, without changing hard links to the old file.
+
+    Raise ValueError unless the old text occurs exactly once.
+    """
     path = site_packages / plant.file
     text = path.read_text(encoding="utf-8")
     if text.count(plant.old) != 1:
         raise ValueError(f"{plant.old!r} is not once in {path.name}")
-    # Never written in place: uv links one file into its cache and all environments.
+    # Never write in place, because uv hard-links one file into its cache and all environments.
     draft = path.with_suffix(".draft")
     draft.write_text(text.replace(plant.old, plant.new), encoding="utf-8")
     draft.replace(path)

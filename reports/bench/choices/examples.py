@@ -1,7 +1,8 @@
-"""What shows the bug of each case: run it as a module, with the name of a CASE.
+"""An example that triggers the bug of each case. Run this module with the name of a case.
 
-Exit 1 when it shows the bug, 0 when nothing fails, 2 when something else does. It stands apart from
-the tests because Hypothesis reads constants out of the modules that a test imports.
+The exit code is 1 if the bug occurs, 0 if nothing fails, and 2 for any other failure. The examples
+are kept apart from the tests because Hypothesis collects constants from the modules that a test
+imports.
 """
 
 from __future__ import annotations
@@ -39,10 +40,10 @@ ARGUMENTS: dict[str, Callable[[], tuple[Any, ...]]] = {
     "sqlparse_alias": lambda: ("(as)",),
     "tomlkit_key": lambda: ("a{b=1}",),
 }
-"""Arguments that the test of each property is called with."""
+"""The arguments that trigger the bug, for each `@given` test."""
 
 LAST = object()
-"""Stands for what the first step returned."""
+"""A placeholder for the value that the first step returned."""
 
 STEPS: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "door": [
@@ -75,11 +76,11 @@ STEPS: dict[str, list[tuple[str, dict[str, Any]]]] = {
         ("is_sound", {}),
     ],
 }
-"""Rules and invariants of each machine in order, with their arguments."""
+"""The rules and invariants to call, with their arguments, for each state machine."""
 
 
 def show(case: Case) -> None:
-    """Run the example; what it raises is the bug."""
+    """Run the case's example, which raises the bug's exception if the bug is present."""
     module = module_of(case)
     if case.name in ARGUMENTS:
         module.test.hypothesis.inner_test(*ARGUMENTS[case.name]())
@@ -92,12 +93,12 @@ def show(case: Case) -> None:
 
 
 def main(arguments: list[str]) -> int:
-    """Run it in this process."""
+    """Run the example of the named case in this process, and return the exit code."""
     startup.begin()
     case = case_named(arguments[0])
     try:
         show(case)
-    except Exception as error:  # whatever it raises is judged
+    except Exception as error:  # every exception is compared with the expected bug
         if case.is_bug(error):
             return 1
         traceback.print_exc()

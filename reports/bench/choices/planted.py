@@ -1,5 +1,7 @@
-"""Further cases, which run only when they are named: `TARGET+FAULT`, a bug planted in a reference
-that the target's state machine has to find."""
+"""Extra cases named `TARGET+FAULT`, which run only when they are selected explicitly.
+
+Each case injects a bug into a target's reference, and the target's state machine must find it.
+"""
 
 from __future__ import annotations
 
@@ -13,11 +15,11 @@ from fuzzfarm.targets.toolkit.kinds import Machine
 from fuzzfarm.targets.toolkit.references import load
 
 SIGN = "+"
-"""Sign between target and fault."""
+"""The separator between the target and the injected bug in a case's name."""
 
 
 def planted() -> tuple[Case, ...]:
-    """A case for each fault that a target's machine has to find."""
+    """Return a case for each injected bug that a built-in target's state machine must find."""
     return tuple(
         Case(f"{name}{SIGN}{fault}", ANY, "", modules=_subject(found).instrument)
         for name, found in sorted(discover().found.items())
@@ -28,7 +30,7 @@ def planted() -> tuple[Case, ...]:
 
 
 def planted_named(name: str) -> Case:
-    """The case of that name; FarmError when there is none."""
+    """Return the case with this name. Raise FarmError if there is no such case."""
     found = next((case for case in planted() if case.name == name), None)
     if found is None:
         raise FarmError(f"{name}: there is no such fault; `fuzz list TARGET` shows them")
@@ -36,7 +38,7 @@ def planted_named(name: str) -> Case:
 
 
 def test_of_fault(case: Case, **terms: Any) -> Any:
-    """The target's machine as a Hypothesis test, with the fault planted in this process."""
+    """Inject the case's bug in this process, and return the state machine as a Hypothesis test."""
     from hypothesis import settings
     from hypothesis.stateful import get_state_machine_test
 
@@ -52,7 +54,7 @@ def test_of_fault(case: Case, **terms: Any) -> Any:
 
 
 def _machine(found: Found) -> Machine | None:
-    """The state machine among its checks."""
+    """Return the target's first state machine check, or None if it has none."""
     checks = found.target.checks.values()
     return next((check for check in checks if isinstance(check, Machine)), None)
 

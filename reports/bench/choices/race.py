@@ -1,4 +1,4 @@
-"""Runs the sides of the race one at a time, each in the environment that its case needs."""
+"""Runs one tool of `fuzz bench choices` at a time, in the environment that the case needs."""
 
 from __future__ import annotations
 
@@ -26,17 +26,20 @@ BESIDE: Final[dict[str, tuple[str, ...]]] = {
     "atheris": (),
     "hypofuzz": rivals.HYPOFUZZ,
 }
-"""Sides, and what each needs beside the farm's own Hypothesis and atheris."""
+"""The extra requirements of each tool, in addition to fuzzfarm's own Hypothesis and atheris."""
 RIVALS: Final = tuple(side for side in BESIDE if side != OURS)
 _LOOK_S: Final = 0.05
 _GRACE_S: Final = 60.0
-"""Wall seconds for starting; a process that is not over by then, and four times its limit,
-hangs."""
+"""Wall seconds allowed for start-up.
+
+A process counts as hung after this time plus four times its CPU limit.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """One run: CPU seconds until the bug, or None; test cases; and what went wrong, if anything."""
+    """The result of one run: CPU seconds until the bug (or None), test cases run, and any
+    problem."""
 
     seconds: float | None
     executions: int
@@ -44,9 +47,10 @@ class Result:
 
 
 def environment_of(case: Case, side: str, envs: pathlib.Path, version: str = "") -> pathlib.Path:
-    """The interpreter for one side of a case; `version`: another one of its package, unchanged.
+    """Return the Python interpreter in which a tool runs a case.
 
-    MissingError when it cannot be made.
+    `version` selects another, unmodified version of the case's package. Raise MissingError if the
+    environment cannot be created.
     """
     wanted = tuple(sorted(text for text in (version or case.package, *BESIDE[side]) if text))
     if not wanted:
@@ -65,7 +69,7 @@ def environment_of(case: Case, side: str, envs: pathlib.Path, version: str = "")
 
 
 def change(package: str, plant: Plant, folder: pathlib.Path) -> None:
-    """Make this change to a package below `folder`; MissingError when it cannot be made."""
+    """Apply a replacement to a package in `folder`. Raise MissingError if that fails."""
     try:
         cases.replace(plant, folder)
     except (OSError, ValueError) as error:
@@ -73,7 +77,7 @@ def change(package: str, plant: Plant, folder: pathlib.Path) -> None:
 
 
 def run(case: Case, side: str, spec: Spec, envs: pathlib.Path) -> Result:
-    """One side on one case with one seed; ended when it found the bug or used up its time."""
+    """Run one tool on one case with one seed, until it finds the bug or uses up its time."""
     try:
         python = environment_of(case, side, envs)
     except MissingError as error:
@@ -94,7 +98,7 @@ def _wait(child: subprocess.Popen[bytes], folder: pathlib.Path, limit_s: float) 
 
 
 def _result(folder: pathlib.Path) -> Result:
-    """What the referee wrote; without it, the last line that was said tells why."""
+    """Return the result that the referee wrote. If it is missing, note the log's last line."""
     try:
         told = json.loads((folder / RESULT).read_text(encoding="utf-8"))
     except FileNotFoundError:

@@ -1,7 +1,7 @@
-"""The Mann–Whitney U test, two-sided and exact, for small samples with ties.
+"""The exact two-sided Mann–Whitney U test (1947), for small samples with ties.
 
-The chance is taken over all ways to deal the very same values out to both samples, which is right
-with ties too: censored times are such. After Mann and Whitney, 1947.
+The p-value counts all ways to divide the observed values between the two samples. This is also
+correct with ties, which occur whenever several runs reach the time limit.
 """
 
 from __future__ import annotations
@@ -11,19 +11,19 @@ from collections.abc import Sequence
 
 
 def u_of(one: Sequence[float], other: Sequence[float]) -> float:
-    """Number of pairs in which the value of `one` is the larger; equal ones count half."""
+    """Return U, the number of pairs in which the value from `one` is larger. A tie counts half."""
     return sum((a > b) + (a == b) / 2 for a in one for b in other)
 
 
 def chance(one: Sequence[float], other: Sequence[float]) -> float:
-    """p: how likely U is at least as far from its mean if both samples are alike.
+    """Return the p-value: the chance of a U this far from its mean if the distributions are equal.
 
-    ValueError when a sample is empty.
+    Raise ValueError if a sample is empty.
     """
     if not one or not other:
         raise ValueError("both samples need values")
     ranks = _doubled_ranks([*one, *other])
-    mean = len(one) * (len(ranks) + 1)  # of the sum of doubled ranks
+    mean = len(one) * (len(ranks) + 1)  # the expected sum of the doubled ranks
     far = abs(sum(ranks[: len(one)]) - mean)
     ways: list[collections.Counter[int]] = [collections.Counter() for _ in range(len(one) + 1)]
     ways[0][0] = 1
@@ -36,7 +36,10 @@ def chance(one: Sequence[float], other: Sequence[float]) -> float:
 
 
 def _doubled_ranks(values: Sequence[float]) -> list[int]:
-    """Twice the rank of each value, which is whole: equal values share the mean of their ranks."""
+    """Return twice the rank of each value.
+
+    Ties share their mean rank, so doubling gives integers.
+    """
     placed = sorted(values)
     first = {value: place for place, value in reversed(list(enumerate(placed)))}
     count = collections.Counter(placed)

@@ -1,8 +1,8 @@
-"""Watches one side's run of a test: it starts the clock, counts, and ends the process.
+"""Times one tool's run of a test, counts its test cases, and exits the process at the end.
 
-The result is a file, `result.json`, in the spec's folder. Time is CPU time of this process since
-`start`, or since the test ran first: for no side does it count what came before, which is to start
-Python, to import, and to collect the test.
+The result is written to `result.json` in the spec's folder. Time is this process's CPU time since
+`start` or the first test case. Starting Python, importing and collecting the test do not count for
+any tool.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ RESULT: Final = "result.json"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Spec:
-    """One run of one side: a case, CPU seconds at most, and where the result goes."""
+    """The parameters of one run: the case, the seed, the CPU time limit and the result folder."""
 
     case: str
     seed: int
@@ -35,19 +35,19 @@ class Spec:
     folder: str
 
     def write(self) -> pathlib.Path:
-        """The file that says all this, within its folder."""
+        """Write the spec to `spec.json` in its folder, and return the file's path."""
         path = pathlib.Path(self.folder) / "spec.json"
         path.write_text(json.dumps(dataclasses.asdict(self)), encoding="utf-8")
         return path
 
 
 def read(path: str) -> Spec:
-    """The inverse of `Spec.write`."""
+    """Read a spec that `Spec.write` wrote."""
     return Spec(**json.loads(pathlib.Path(path).read_text(encoding="utf-8")))
 
 
 class Referee:
-    """Stands between a test and whoever runs it."""
+    """Wraps a test to observe each test case that a tool runs."""
 
     def __init__(self, spec: Spec) -> None:
         is_planted = SIGN in spec.case
@@ -59,7 +59,10 @@ class Referee:
         self._others = 0
 
     def test(self, **terms: Any) -> Any:
-        """The test under these settings, watched; it fails never: the process ends at the bug."""
+        """Return the wrapped test with these settings.
+
+        It exits the process at the bug and never fails.
+        """
         _make_tables()
         test = self._make(self.case, deadline=None, **terms)
         inner = test.hypothesis.inner_test
@@ -69,14 +72,14 @@ class Referee:
             self._check()
             try:
                 inner(*args, **kwargs)
-            except Exception as error:  # whatever the test raises is the bug, or is passed over
+            except Exception as error:  # an exception is either the bug or is counted and ignored
                 self._judge(error)
 
         test.hypothesis.inner_test = watched
         return test
 
     def start(self) -> None:
-        """Begin to count CPU time."""
+        """Start measuring CPU time, unless it is already being measured."""
         if self._began_s is None:
             self._began_s = time.process_time()
 
@@ -100,7 +103,7 @@ class Referee:
         self._others += 1
 
     def _end(self, found_s: float | None) -> None:
-        """Write the result, whole or not at all, and leave without further ado."""
+        """Write the result atomically and exit the process immediately."""
         if found_s is not None and found_s > self._spec.limit_s:
             found_s = None
         result = {"found_s": found_s, "executions": self._executions, "others": self._others}
@@ -112,8 +115,11 @@ class Referee:
 
 
 def _make_tables() -> None:
-    """Make the tables of Unicode, as where Hypothesis ran before. They take seconds, so they are
-    kept where workers keep theirs; what else Hypothesis stores stays in the folder of this run."""
+    """Build Hypothesis's Unicode tables before timing starts, as if Hypothesis had run before.
+
+    Building them takes seconds, so they are stored in the workers' cache. Hypothesis's other files
+    stay in this run's folder.
+    """
     kept = code_cache.folder()
     set_hypothesis_home_dir(None if kept is None else kept / "hypothesis")
     st.text().validate()

@@ -1,4 +1,5 @@
-"""What the results of the race say: who is ahead, by how much, and whether the goal is reached."""
+"""Evaluates `fuzz bench choices`: which tool is faster, by how much, and whether the goal is
+met."""
 
 from __future__ import annotations
 
@@ -13,17 +14,18 @@ from fuzzfarm.reports.bench.choices.race import OURS, Result
 SIGNIFICANT: Final = 0.05
 PLAIN: Final = "hypothesis"
 GOAL: Final = 5.0
-"""How many times as long plain Hypothesis shall need, in the median over all cases."""
+"""The required speed-up over plain Hypothesis, as the median over all cases."""
 DECIDED: Final = 10.0
-"""A rival that needs so many times our median is slower, whatever it needs."""
+"""A baseline is stopped at this multiple of fuzzfarm's median time, because it is clearly
+slower."""
 SHORTEST_S: Final = 5.0
-"""Every rival has so much CPU time, if there is as much: some get going slowly."""
+"""Minimum CPU seconds for a baseline, if the limit allows, because some tools start slowly."""
 _LEAST_S: Final = 0.001
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """One case: results of each side, one for each seed; `limit_s`: the CPU time of each run."""
+    """The results of one case, for each tool and seed. `limit_s` is the CPU time limit of a run."""
 
     case: str
     package: str
@@ -31,59 +33,67 @@ class Row:
     sides: dict[str, tuple[Result, ...]]
 
     def times(self, side: str) -> list[float]:
-        """CPU seconds; the limit stands for a seed that did not find the bug."""
+        """Return the CPU seconds of each seed. A seed that missed the bug counts as the limit."""
         return [self.limit_s if one.seconds is None else one.seconds for one in self.sides[side]]
 
     def found(self, side: str) -> int:
-        """Seeds that found the bug."""
+        """Return the number of seeds with which a tool found the bug."""
         return sum(one.seconds is not None for one in self.sides[side])
 
     def median_s(self, side: str) -> float:
-        """Median of `times`."""
+        """Return the median of a tool's `times`."""
         return statistics.median(self.times(side))
 
     def executions(self, side: str) -> int:
-        """Median of all seeds."""
+        """Return a tool's median number of executions over all seeds."""
         return int(statistics.median(one.executions for one in self.sides[side]))
 
     def rate(self, side: str) -> float:
-        """Executions per CPU second over all seeds."""
+        """Return a tool's executions per CPU second over all seeds."""
         return sum(one.executions for one in self.sides[side]) / max(
             sum(self.times(side)), _LEAST_S
         )
 
     def chance(self, rival: str) -> float:
-        """p of the difference between us and a rival."""
+        """Return the p-value of the difference between fuzzfarm's times and a baseline's."""
         return ranks.chance(self.times(OURS), self.times(rival))
 
     def verdict(self, rival: str) -> str:
-        """How we stand: `ahead`, `behind`, or `noise`."""
+        """Return whether fuzzfarm is `ahead` or `behind`, or `noise` if that is not significant."""
         if self.chance(rival) >= SIGNIFICANT:
             return "noise"
         mine, theirs = self.times(OURS), self.times(rival)
         return "ahead" if ranks.u_of(mine, theirs) * 2 < len(mine) * len(theirs) else "behind"
 
     def ratio(self, rival: str) -> float:
-        """How many times as long the rival needs; at least, if it did not find the bug."""
+        """Return the baseline's median time over fuzzfarm's.
+
+        This is a lower bound if it timed out.
+        """
         return max(self.median_s(rival), _LEAST_S) / max(self.median_s(OURS), _LEAST_S)
 
 
 def enough_s(ours: Sequence[Result], limit_s: float) -> float:
-    """CPU seconds after which a rival's run is decided: never less than any of ours needed.
+    """Return the CPU time limit for the baselines, which is at least fuzzfarm's slowest time.
 
-    So a rival that finds nothing within them is behind each of ours, and its time is a lower bound.
+    A baseline that finds nothing within the limit is therefore slower than every fuzzfarm run, and
+    its recorded time is a lower bound.
     """
     times = [limit_s if one.seconds is None else one.seconds for one in ours]
     return min(limit_s, max(*times, DECIDED * statistics.median(times), SHORTEST_S))
 
 
 def rivals_of(rows: Sequence[Row]) -> list[str]:
-    """All sides but ours, in their order."""
+    """Return the names of the baselines, in order."""
     return [side for side in (rows[0].sides if rows else ()) if side != OURS]
 
 
 def is_reached(rows: Sequence[Row]) -> bool:
-    """Never behind, ahead of each rival on most cases, and the goal over plain Hypothesis."""
+    """Return whether the goal is met.
+
+    fuzzfarm must never be behind, must be ahead of each baseline on most cases, and must be `GOAL`
+    times as fast as plain Hypothesis.
+    """
     for rival in rivals_of(rows):
         said = [row.verdict(rival) for row in rows]
         if "behind" in said or 2 * said.count("ahead") <= len(said):
@@ -94,12 +104,12 @@ def is_reached(rows: Sequence[Row]) -> bool:
 
 
 def head(sides: Sequence[str], width: int) -> str:
-    """The table's first line."""
+    """Return the table's header line."""
     return f"{'case':{width}}" + "".join(f"  {side:>26}" for side in sides)
 
 
 def line(row: Row, width: int) -> str:
-    """One case: seeds that found it, median CPU seconds, executions, and how we stand."""
+    """Format one case: each tool's successful seeds, median CPU time, executions and verdict."""
     cells = [f"{row.case:{width}}"]
     for side, results in row.sides.items():
         told = f"{row.found(side)}/{len(results)} {_seconds(row, side)} {_short(row, side)}"
@@ -119,8 +129,8 @@ def _short(row: Row, side: str) -> str:
 
 
 def summary(rows: Sequence[Row]) -> Iterator[str]:
-    """Lines, one for each rival: on how many cases we are ahead, where behind, and the median
-    ratio."""
+    """Yield a line for each baseline with the verdicts and the median time ratio, then any
+    notes."""
     for rival in rivals_of(rows):
         said = {row.case: row.verdict(rival) for row in rows}
         behind = [case for case, verdict in said.items() if verdict == "behind"]
@@ -141,7 +151,7 @@ def summary(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def speeds(rows: Sequence[Row]) -> Iterator[str]:
-    """Lines, one for each rival: what a test case costs on our side, beside one on its own."""
+    """Yield a line for each baseline that compares test cases per CPU second with fuzzfarm's."""
     for rival in rivals_of(rows):
         ratios = [row.rate(OURS) / row.rate(rival) for row in rows if row.rate(rival)]
         if ratios:
@@ -152,7 +162,7 @@ def speeds(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def record(rows: Sequence[Row]) -> dict[str, object]:
-    """The results as plain values."""
+    """Return the results as a dictionary for JSON."""
     return {
         "bench": "choices",
         "seconds": max((row.limit_s for row in rows), default=0.0),

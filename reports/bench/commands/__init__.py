@@ -1,4 +1,4 @@
-"""`fuzz bench`: measures of the farm itself, each against the usual way."""
+"""`fuzz bench`: benchmarks that compare fuzzfarm with other tools."""
 
 from __future__ import annotations
 
@@ -14,4 +14,4 @@ VERBS = (
 
 @click.group("bench", cls=Verbs, package=__name__, verbs=VERBS)
 def command() -> None:
-    """Measure the farm itself."""
+    """Benchmark fuzzfarm itself."""

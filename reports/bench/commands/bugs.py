@@ -1,4 +1,5 @@
-"""`fuzz bench bugs`: real bugs of released packages, found again as a user would, and by rivals."""
+"""`fuzz bench bugs`: how fast fuzzfarm and other tools rediscover real bugs in released
+packages."""
 
 from __future__ import annotations
 
@@ -28,13 +29,14 @@ ONLY = "Ids, targets or series; '*' is all, which takes a day."
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """One bug: results of each side, one for each seed."""
+    """The results of one bug, for each tool and seed."""
 
     bug: Bug
     sides: dict[str, tuple[Result, ...]]
 
     def seconds(self, side: str) -> float | None:
-        """Median over the seeds that found it; None when fewer than half of them did."""
+        """Return the median time of the seeds that found the bug, or None if fewer than half
+        did."""
         found = [item.seconds for item in self.sides.get(side, ()) if item.seconds is not None]
         return statistics.median(found) if 2 * len(found) >= len(self.sides[side]) else None
 
@@ -54,10 +56,12 @@ def command(
     output: pathlib.Path | None,
     home: pathlib.Path | None,
 ) -> int:
-    """Hunt known bugs by `fuzz run TARGET@PACKAGE==VULNERABLE`: one worker, default settings.
+    """Measure how fast known bugs in released packages are rediscovered.
 
-    Found means: a crash whose minimized input fails on the vulnerable version and not on the fixed
-    one. Rivals have the same checks, seeds and CPU time. Exit 1 when the farm missed one.
+    Each bug is fuzzed with `fuzz run TARGET@PACKAGE==VULNERABLE`, one worker and default settings.
+    It counts as found if a crash's minimized input fails on the vulnerable version and passes on
+    the fixed one. The baselines get the same checks, seed inputs and CPU time. Exit with code 1 if
+    fuzzfarm misses a bug.
     """
     if seconds < 3 or seeds < 1:
         raise FarmError("give at least --seconds 3 and --seeds 1")
@@ -81,7 +85,7 @@ def command(
             continue
         rows.append(_row(bug, [OURS, *rivals], (seconds, seeds), registry, store))
         click.echo(_line(rows[-1], width, rivals))
-        # After each bug, so that a run that is cut short loses nothing.
+        # Save after each bug, so that an interrupted benchmark keeps its results.
         write_atomic(path, (json.dumps(_record(rows, seconds), indent=1) + "\n").encode())
     for line in _summary(rows, rivals):
         click.echo(line)
@@ -100,7 +104,7 @@ def _is_meant(bug: Bug, only: str) -> bool:
 def _row(
     bug: Bug, sides: Sequence[str], terms: tuple[float, int], registry: Registry, store: Home
 ) -> Row:
-    """Results of all sides, which run one after the other, so that none slows another one down."""
+    """Run all tools on one bug, one after another so that they do not slow each other down."""
     seconds, seeds = terms
     results: dict[str, list[Result]] = {side: [] for side in sides}
     with (

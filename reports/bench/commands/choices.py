@@ -1,4 +1,4 @@
-"""`fuzz bench choices`: how soon known deep bugs are found, by our engine and by the usual ways."""
+"""`fuzz bench choices`: how fast the choices engine and other tools find known deep bugs."""
 
 from __future__ import annotations
 
@@ -44,12 +44,13 @@ def command(
     output: pathlib.Path | None,
     home: pathlib.Path | None,
 ) -> int:
-    """CPU time until a known deep bug is found: our choices engine against the usual ways.
+    """Compare the CPU time that the choices engine and other tools need to find deep bugs.
 
-    Each runs the same tests, one process at a time; to start Python, to import and to collect does
-    not count. A rival is ended after ten times our median: that much is decided then. Exit 1 when
-    ours is behind a rival anywhere (p < 0.05), or ahead of one on less than most cases, or less
-    than 5 times as fast as plain Hypothesis in the median.
+    All tools run the same Hypothesis tests, one process at a time. Starting Python, importing and
+    collecting tests are not timed. A baseline is stopped after ten times fuzzfarm's median time.
+
+    Exit with code 1 if fuzzfarm is slower than a baseline on any case (p < 0.05), is not faster
+    than each baseline on most cases, or has a median speed-up below 5 over plain Hypothesis.
     """
     if seconds < 1 or seeds < 1:
         raise FarmError("give at least --seconds 1 and --seeds 1")
@@ -73,7 +74,7 @@ def command(
     for case in chosen:
         rows.append(_row(case, [OURS, *rivals], (seconds, seeds), store.envs))
         click.echo(verdicts.line(rows[-1], width))
-        # After each case, so that a run that is cut short loses nothing.
+        # Save after each case, so that an interrupted benchmark keeps its results.
         write_atomic(path, (json.dumps(verdicts.record(rows), indent=1) + "\n").encode())
     for line in (*verdicts.summary(rows), *verdicts.speeds(rows)):
         click.echo(line)
@@ -87,8 +88,10 @@ def _is_meant(case: Case, only: str) -> bool:
 
 
 def _row(case: Case, sides: Sequence[str], terms: tuple[float, int], envs: pathlib.Path) -> Row:
-    """Results of all sides, which run one after the other, so that none slows another one down;
-    ours tells how long the others may take."""
+    """Run all tools on one case, one after another so that they do not slow each other down.
+
+    fuzzfarm's results determine the time limit for the baselines.
+    """
     limit_s, seeds = terms
     results: dict[str, tuple[Result, ...]] = {}
     for side in sides:

@@ -1,8 +1,8 @@
-"""`fuzz bench coverage`: branches that a corpus reaches, ours against that of plain atheris.
+"""`fuzz bench coverage`: compares the branch coverage of fuzzfarm's corpus with plain atheris's.
 
-All sides have the same checks and CPU time; what they kept is run under coverage.py afterwards, and
-only branches of the named modules count. Plain atheris comes twice: from nothing, as its own
-documentation starts it, and with the seeds and dictionaries of our targets.
+All tools get the same checks and CPU time. Each corpus is then run under coverage.py, and only
+branches in the named files count. Plain atheris runs twice: with an empty corpus, as in its
+documentation, and with the target's seeds and dictionary.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from fuzzfarm.targets.support.errors import FarmError
 
 OURS, PLAIN, SEEDED = "ours", "plain", "plain with our seeds"
 GOAL = 1.3
-"""Ours by plain atheris, as the median of the cases."""
+"""The required median ratio of fuzzfarm's branch count to that of plain atheris."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """What is fuzzed, and the files (by how their paths go) whose branches count."""
+    """A selection to fuzz, and the path fragment of the files whose branches count."""
 
     selection: str
     files: str
@@ -48,14 +48,14 @@ CASES = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """Branches reached by each side with one seed, and all that there are."""
+    """The number of branches that each tool reached with one seed, and the total number."""
 
     case: Case
     sides: dict[str, int]
     all_branches: int
 
     def ratio(self, side: str) -> float:
-        """Ours by theirs."""
+        """Return fuzzfarm's branch count divided by that of another tool."""
         return self.sides[OURS] / max(self.sides[side], 1)
 
 
@@ -64,9 +64,9 @@ class Row:
 @click.option("--seeds", type=int, default=1, show_default=True, help="Random seeds.")
 @click.option("--only", default="", help="Only cases whose selection holds this text.")
 def command(seconds: float, seeds: int, only: str) -> int:
-    """Branches of sqlparse, PyMySQL's protocol and redis-py's parsers: ours against plain atheris.
+    """Compare branch coverage with plain atheris on sqlparse, PyMySQL and redis-py.
 
-    Exit 1 when the median ratio is below the goal.
+    Exit with code 1 if the median ratio of the branches reached is below 1.3.
     """
     if seconds < 3 or seeds < 1:
         raise FarmError("give at least --seconds 3 and --seeds 1")
@@ -110,7 +110,7 @@ def _row(case: Case, seconds: float, seed: int) -> Row:
 def _plain(
     job: Job, folder: pathlib.Path, terms: tuple[float, int], *, bare: bool
 ) -> list[pathlib.Path]:
-    """What plain atheris keeps in so many CPU seconds, from one random seed."""
+    """Run plain atheris and return its corpus files. `terms` holds the CPU seconds and the seed."""
     attempt = Attempt(job, pathlib.Path(tempfile.mkdtemp(dir=folder)), bare)
     run_rival("atheris", attempt, *terms)
     return [path for path in (attempt.folder / "corpus").iterdir() if path.is_file()]
@@ -119,7 +119,7 @@ def _plain(
 def _branches(
     case: Case, jobs: Sequence[Job], inputs: Sequence[list[pathlib.Path]], folder: pathlib.Path
 ) -> tuple[int, int]:
-    """Branches of the case's files that the inputs of all jobs reach, and all there are."""
+    """Return how many branches of the case's files the inputs reach, and the total number."""
     folders = []
     for number, (job, paths) in enumerate(zip(jobs, inputs, strict=True)):
         folders.append(folder / str(number))

@@ -1,4 +1,4 @@
-"""`fuzz bench fingerprint`: how well fingerprints find the bugs behind crashes of real packages."""
+"""`fuzz bench fingerprint`: how accurately fingerprints group real packages' crashes by bug."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.tracebacks.text import read
 
 GOAL = 0.93
-"""Pairwise F1 that our fingerprint is to reach."""
+"""The pairwise F1 score that fuzzfarm's fingerprint must reach."""
 OURS = "ours, from text"
 LIVE = "ours, live"
 STAMP = "stamp.txt"
@@ -46,9 +46,10 @@ def command(
     rule: str | None,
     pythons: tuple[pathlib.Path, ...],
 ) -> int:
-    """Score our fingerprint and simple rules on crashes of bugs planted in released packages.
+    """Score how well fuzzfarm's fingerprint and simpler rules group crashes by bug.
 
-    The set is built when it is not there yet. Exit 1 when ours is below its goal.
+    The crashes come from bugs injected into released packages. This data set is built on first use.
+    Exit with code 1 if fuzzfarm's pairwise F1 score is below 0.93.
     """
     if worst < 0:
         raise FarmError(f"--worst {worst}: give a number from 0 up")
@@ -64,7 +65,7 @@ def command(
 
 
 def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path]) -> pathlib.Path:
-    """The folder of the set, built now unless it is there already, made of the same."""
+    """Return the data set's folder. Build the set unless an up-to-date copy is already there."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
     cache = cache / "fuzzfarm" / "bench-fingerprint"
     chosen = [(path, build.version_of(path)) for path in pythons or [pathlib.Path(sys.executable)]]
@@ -85,7 +86,10 @@ def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path
 def groupings(
     folder: pathlib.Path, sightings: Sequence[Sighting]
 ) -> dict[str, list[Hashable | None]]:
-    """Keys that each rule gives the sightings. The live one is None for those without a record."""
+    """Return the group key of each crash under each rule.
+
+    The key under `LIVE` is None for a crash that has no record of the live exception.
+    """
     texts = [
         read(text_file(folder, item).read_text(encoding="utf-8").replace("\r\n", "\n"))
         for item in sightings
@@ -109,7 +113,7 @@ def groupings(
 def table(
     sightings: Sequence[Sighting], keys: Mapping[str, Sequence[Hashable | None]]
 ) -> Iterator[str]:
-    """The scores of all rules as lines of text."""
+    """Yield the lines of a table with the scores of all rules."""
     bugs, packages = {item.bug for item in sightings}, {item.package for item in sightings}
     yield f"{len(sightings)} sightings of {len(bugs)} bugs in {len(packages)} packages"
     yield (
@@ -128,7 +132,7 @@ def table(
 def mistakes(
     sightings: Sequence[Sighting], column: Sequence[Hashable | None], name: str, worst: int
 ) -> Iterator[str]:
-    """The costliest confusions of one rule, with an example of each."""
+    """Yield a rule's `worst` costliest wrong merges and wrong splits, with examples."""
     bugs, keys = _known(sightings, column)
     files = [item.name for item, key in zip(sightings, column, strict=True) if key is not None]
     for item in scores.merged(bugs, keys)[:worst]:
@@ -148,7 +152,7 @@ def _examples(
     key: str,
     among: Sequence[str],
 ) -> str:
-    """The first file of each bug in the group, and how many there are."""
+    """Format the number of crashes and the first file name for each bug in a group."""
     shown = []
     for bug in among:
         rows = zip(files, bugs, keys, strict=True)

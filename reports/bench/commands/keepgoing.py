@@ -1,4 +1,4 @@
-"""`fuzz bench keepgoing`: bugs behind bugs, found without a restart."""
+"""`fuzz bench keepgoing`: how many bugs are found by continuing after crashes."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from fuzzfarm.targets.support.errors import FarmError
 @click.option("--seeds", type=int, default=5, show_default=True, help="Seeds to compare with.")
 @click.option("--seconds", type=SECONDS, default=30.0, show_default=True, help="Per side and seed.")
 def command(seeds: int, seconds: float) -> int:
-    """Twelve planted bugs: our worker against restarting plain atheris after each crash.
+    """Compare continuing after a crash with restarting plain atheris, on twelve injected bugs.
 
-    Exit 1 when ours misses one of them with any seed.
+    Exit with code 1 if fuzzfarm misses a bug with any seed.
     """
     if seeds < 1 or seconds < 5:
         raise FarmError("give at least --seeds 1 and --seconds 5")

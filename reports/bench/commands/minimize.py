@@ -1,8 +1,8 @@
-"""`fuzz bench minimize`: planted crashes of 4 KiB made small by us, and by three well-known ways.
+"""`fuzz bench minimize`: compares fuzzfarm's minimizer with three well-known ones on 4 KiB inputs.
 
-Equal starts, one run. Goals: never another bug; at most as large as the result of any of the
-others; the median time 100 times less than that of libFuzzer's `-minimize_crash`, whose limit here
-is far below its own default of 600 s.
+All minimizers start from the same inputs. fuzzfarm's result must show the same bug and be no larger
+than any other result. Its median time should be 100 times shorter than that of libFuzzer's
+`-minimize_crash`, whose time limit here is far below its default of 600 s.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from fuzzfarm.reports.bench.minimize_truth import NAMES, shows
 from fuzzfarm.targets.support.errors import FarmError
 
 REFERENCE_S = 10.0
-"""Wall seconds that each of the two references may take for one crash."""
+"""Time limit in wall seconds for ddmin and for Hypothesis's shrinker, for each crash."""
 REPEATS = 3
-"""Times that ours is run: the median time counts, and the result must be the same each time."""
+"""Number of runs of fuzzfarm's minimizer. The median time counts, and all results must be equal."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Row:
-    """One planted crash in one round, minimized in four ways; sizes in bytes."""
+    """The results of the four minimizers for one crash in one round."""
 
     name: str
     runs: tuple[Ours, ...]
@@ -42,22 +42,22 @@ class Row:
 
     @property
     def ours(self) -> Ours:
-        """The run of the median time."""
+        """The run of fuzzfarm's minimizer that took the median time."""
         return sorted(self.runs, key=lambda one: one.seconds)[len(self.runs) // 2]
 
     @property
     def stable(self) -> bool:
-        """Whether each of our runs gave the same bytes."""
+        """Whether all runs of fuzzfarm's minimizer produced the same bytes."""
         return len({one.data for one in self.runs}) == 1
 
     @property
     def slipped(self) -> bool:
-        """Whether our result shows another bug, or none."""
+        """Whether fuzzfarm's result shows a different bug or no bug."""
         return shows(self.name, self.ours.data) != self.name
 
     @property
     def best_bytes(self) -> int:
-        """The smallest result of the others that shows the right bug."""
+        """The size of the smallest baseline result that shows the right bug."""
         sizes = [self.usual.size_bytes]
         for other in (self.ddmin, self.hypothesis):
             if shows(self.name, other.data) == self.name:
@@ -66,14 +66,18 @@ class Row:
 
     @property
     def good(self) -> bool:
-        """Whether ours holds what it promises: one result, the same bug, at most as large."""
+        """Whether fuzzfarm's result is deterministic, shows the same bug and is no larger than
+        others.
+        """
         fits = len(self.ours.data) <= self.best_bytes
         return self.stable and fits and not self.slipped
 
     @property
     def reached(self) -> tuple[float, bool]:
-        """Seconds until `-minimize_crash` was as small as ours is; all that it had, if it never was
-        (then the second part is False)."""
+        """The seconds until `-minimize_crash` matched the size of fuzzfarm's result, and True.
+
+        If it never did, the value is its total time and False.
+        """
         second = self.usual.reached_s(len(self.ours.data))
         return (self.usual.total_s, False) if second is None else (second, True)
 
@@ -81,9 +85,9 @@ class Row:
 def compare(
     names: Sequence[str], seconds: float, folder: pathlib.Path, seed: int = 1
 ) -> Iterator[Row]:
-    """All four ways for each crash; `seconds` are those of `-minimize_crash`, and our limit.
+    """Run all four minimizers on each crash. `seconds` limits fuzzfarm and `-minimize_crash`.
 
-    Its processes run as many at a time as there are cores, the others one after the other, alone.
+    One `-minimize_crash` process runs per core. The other minimizers run alone, one after another.
     """
     cores = len(os.sched_getaffinity(0))
     for at in range(0, len(names), cores):
@@ -118,7 +122,7 @@ def _usual(names: Sequence[str], seconds: float, folder: pathlib.Path, seed: int
 
 
 def table(rows: Sequence[Row]) -> Iterator[str]:
-    """The comparison as lines of text."""
+    """Yield the lines of the results table."""
     yield (
         f"{'':10} | {'ours':>4} {'':>8} {'replays':>7} | {'ddmin':>5} {'':>9} | {'hypothesis':>10} "
         f"{'':>4} | {'-minimize_crash':>15} {'slips':>8} {'last at':>8} {'total':>7} | "
@@ -161,7 +165,7 @@ def _line(row: Row) -> str:
 
 
 def _mark(row: Row) -> str:
-    """What is wrong with a row, if anything."""
+    """Return a marker that describes what is wrong with fuzzfarm's result, or an empty string."""
     if row.good:
         return ""
     if row.slipped:
@@ -180,12 +184,15 @@ def _reference(reduced: Reduced) -> str:
 @click.option("--only", metavar="NAME", multiple=True, help="Only this planted crash.")
 @click.option("--rounds", type=int, default=1, show_default=True, help="Times, other seeds each.")
 def command(seconds: float, only: tuple[str, ...], rounds: int) -> int:
-    """Sixteen planted crashes: our minimizer against ddmin, Hypothesis and -minimize_crash.
+    """Compare fuzzfarm's minimizer with ddmin, Hypothesis and libFuzzer on 16 injected bugs.
 
-    Each line: bytes and seconds; of -minimize_crash, the bytes while it was the same bug and at
-    the end, how many of its steps show another bug, when it had its last input, when it ended, and
-    when it was as small as ours with the same bug; the ratio is that time to ours. Exit 1 when ours
-    shows another bug, or is larger than what another way found.
+    Each line shows the result's size in bytes and the time in seconds. The columns for libFuzzer's
+    -minimize_crash show its smallest size with the same bug, its final size, how many of its steps
+    slipped to another bug, when it saved its last input, and when it ended. The last columns show
+    when it matched fuzzfarm's size with the same bug, and that time divided by fuzzfarm's.
+
+    Exit with code 1 if fuzzfarm's result shows another bug, differs between runs, or is larger than
+    another minimizer's.
     """
     unknown = [name for name in only if name not in NAMES]
     if unknown:

@@ -1,4 +1,4 @@
-"""`fuzz bench overhead`: what the farm's worker costs beside plain atheris."""
+"""`fuzz bench overhead`: the speed of fuzzfarm's worker compared with plain atheris."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from fuzzfarm.targets.support.errors import FarmError
 @click.option("--rounds", type=int, default=3, show_default=True, help="Pairs of runs, at once.")
 @click.option("--only", default="*", metavar="GLOB", help="Only checks that match.")
 def command(rounds: int, only: str) -> int:
-    """Executions per second of our worker, as a ratio to plain atheris on the same checks.
+    """Compare executions per CPU second with plain atheris on the same checks.
 
-    Exit 1 when the median ratio of a check with a goal is below it.
+    Exit with code 1 if the median ratio of a check is below that check's goal.
     """
     if rounds < 1:
         raise FarmError(f"--rounds {rounds}: give a number from 1 up")

@@ -1,4 +1,5 @@
-"""`fuzz bench proxy`: queries a second through the reference, through HAProxy, and directly."""
+"""`fuzz bench proxy`: query throughput through the reference proxy, through HAProxy and
+directly."""
 
 from __future__ import annotations
 
@@ -18,7 +19,8 @@ from fuzzfarm.targets.support.errors import MissingError
 @click.option("--rounds", type=click.IntRange(1), default=9, show_default=True, help="In turns.")
 @click.option("--queries", type=click.IntRange(1), default=2000, show_default=True, help="A round.")
 def command(rounds: int, queries: int) -> int:
-    """Queries a second of one PyMySQL client on MariaDB: directly, and through two proxies."""
+    """Measure one PyMySQL client's queries per second on MariaDB, directly and through two
+    proxies."""
     missing = [it for it in ("program:mariadbd", "program:haproxy") if not requirements.is_met(it)]
     if missing:
         raise MissingError(requirements.line_of("haproxy", "mysql_proxy", missing))

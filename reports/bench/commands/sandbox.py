@@ -1,4 +1,4 @@
-"""`fuzz bench sandbox`: what confinement costs a worker."""
+"""`fuzz bench sandbox`: how much the sandbox slows a worker down."""
 
 from __future__ import annotations
 

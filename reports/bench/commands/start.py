@@ -1,4 +1,4 @@
-"""`fuzz bench start`: how soon a run works, beside plain atheris."""
+"""`fuzz bench start`: the start-up time of a run compared with plain atheris."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ USUAL = ("resp:parse", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
 @click.argument("selections", nargs=-1, metavar="[SELECTION...]")
 @click.option("--rounds", type=int, default=10, show_default=True, help="Starts of each side.")
 def command(selections: tuple[str, ...], rounds: int) -> int:
-    """Wall time from the command to the first execution, beside plain atheris on the same check.
+    """Compare the wall time from the command to the first execution with plain atheris.
 
-    Exit 1 when a run in a known home takes over 1.7 times as long, or one in a new home over 4
-    times.
+    Exit with code 1 if a run takes more than 1.7 times as long with an existing state directory, or
+    more than 4 times as long with a new one.
     """
     if rounds < 1:
         raise FarmError(f"--rounds {rounds}: give a number from 1 up")

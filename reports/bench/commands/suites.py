@@ -1,4 +1,4 @@
-"""`fuzz bench suites`: how soon the tests of real packages find what was changed in them."""
+"""`fuzz bench suites`: how fast the Hypothesis tests of real packages find injected bugs."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from fuzzfarm.reports.bench.suites.cases import CASES, SUITES, Case
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SOONER = 5
-"""Changes that ours is to find sooner."""
+"""Number of injected bugs that fuzzfarm must find sooner than pytest."""
 EARLY = 0.95
-"""Part of its time that a run uses at least: it ends within it."""
+"""Minimum fraction of its time budget that a run of an unchanged suite must use."""
 LATE_S = 10.0
-"""What a run may take beyond its time: to start, to confirm, to end."""
+"""Seconds by which a run may exceed its budget, for starting, confirming crashes and stopping."""
 
 
 @click.command("suites")
@@ -35,12 +35,14 @@ LATE_S = 10.0
 def command(
     seconds: float, seeds: int, only: str, output: pathlib.Path | None, home: pathlib.Path | None
 ) -> int:
-    """Released packages with a planted change each: their own Hypothesis tests, by
-    `fuzz run --pytest` and by pytest again and again, for equal CPU time.
+    """Compare `fuzz run --pytest` with repeated pytest runs on bugs injected into real packages.
 
-    First each suite runs unchanged to the end of its time. Exit 1 when one does not, when its tests
-    fail without a change, or when ours is sooner than pytest on fewer than five changes. One that
-    fails at once is told sooner by pytest, which starts one process and not three.
+    Both tools run the package's own Hypothesis tests for the same CPU time. First, each suite is
+    fuzzed without an injected bug for the whole time budget.
+
+    Exit with code 1 if that run fails a test or does not end on time, or if fuzzfarm is faster than
+    pytest on fewer than five bugs. pytest reports an immediate failure sooner, because it starts
+    one process rather than three.
     """
     if seconds < 5 or seeds < 1:
         raise FarmError("give at least --seconds 5 and --seeds 1")
@@ -66,7 +68,7 @@ def command(
 
 
 def _unchanged(chosen: list[Case], seconds: float, envs: pathlib.Path) -> bool:
-    """Whether each suite as it was released runs to the end of its time, and no test fails."""
+    """Fuzz each suite without an injected bug, and return whether all pass and end on time."""
     sound = True
     for suite in SUITES:
         if not any(case.suite is suite for case in chosen):
@@ -98,7 +100,7 @@ def _race(
         sides = {side: tuple(all_) for side, all_ in results.items()}
         rows.append(Row(case.name, case.suite.package, seconds, sides))
         click.echo(verdicts.line(rows[-1], width))
-        # After each case, so that a run that is cut short loses nothing.
+        # Save after each case, so that an interrupted benchmark keeps its results.
         record = {**verdicts.record(rows), "bench": "suites"}
         write_atomic(path, (json.dumps(record, indent=1) + "\n").encode())
     return rows

@@ -1,4 +1,4 @@
-"""`fuzz bench wire`: dialogs a second, beside boofuzz with its usual settings."""
+"""`fuzz bench wire`: message sequences per second, compared with boofuzz's default settings."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 @click.option("--rounds", type=int, default=5, show_default=True, help="Pairs of runs, in turns.")
 @click.option("--seconds", type=SECONDS, default=5.0, show_default=True, help="Per side and round.")
 def command(rounds: int, seconds: float) -> int:
-    """Dialogs per second against Valkey: our engine, and boofuzz with its usual settings.
+    """Compare the message sequences per second that fuzzfarm and default boofuzz send to Valkey.
 
-    Exit 1 when the median of ours is below the goal.
+    Exit with code 1 if fuzzfarm's median is below 1,000 sequences per second.
     """
     if rounds < 1 or seconds < 1:
         raise FarmError("give at least --rounds 1 and --seconds 1")

@@ -1,1 +1,4 @@
-"""A labelled set of crash sightings of planted bugs in real packages, and rules scored on it."""
+"""A data set of crashes from bugs injected into real packages, for scoring grouping rules.
+
+Each crash occurrence (a "sighting") is labelled with the bug that caused it.
+"""

@@ -1,4 +1,4 @@
-"""Builds the labelled set: draws the sightings, installs the packages once with uv, makes all."""
+"""Builds the labelled data set: plans the crashes, installs the packages with uv and runs them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fuzzfarm.reports.bench.fingerprints.scene import LAYOUTS, Plan, make, read_
 from fuzzfarm.targets.support.errors import MissingError
 
 TOOLS = ("pytest==8.4.2", "hypothesis==6.140.3")
-"""What some drivers use."""
+"""Test tools that some driver scripts need."""
 COMMITS: Mapping[str, float] = {
     "base": 54,
     "widened": 5,
@@ -36,17 +36,17 @@ COMMITS: Mapping[str, float] = {
     "rethrown": 2,
     "silenced": 0.5,
 }
-"""How often each commit is drawn."""
+"""The relative frequency of each kind of simulated commit."""
 DIRECT = 0.85
-"""How often a bug with a direct entry is reached by it."""
+"""The probability of reaching a bug through its direct entry point, if it has one."""
 MEAN = 9
-"""Sightings of a bug, on average."""
+"""The average number of crash occurrences per bug."""
 
 
 def plans(
     packages: Sequence[Package], seed: int, pythons: Sequence[tuple[pathlib.Path, str]]
 ) -> list[Plan]:
-    """The sightings of every bug, the same for the same seed."""
+    """Return the planned crash occurrences of every bug. The same seed gives the same plans."""
     routes, found = read_routes(), list[Plan]()
     for package in packages:
         for bug in package.bugs:
@@ -77,9 +77,10 @@ def plans(
 
 
 def build(plans: Sequence[Plan], folder: pathlib.Path, cache: pathlib.Path) -> list[str]:
-    """Make every sighting and write the set into `folder`; what did not fail as planted, in lines.
+    """Run every plan and write the data set to `folder`.
 
-    MissingError when the packages cannot be installed.
+    Return a line for each plan that did not fail as expected. Raise MissingError if the packages
+    cannot be installed.
     """
     for name in ("texts", "live"):
         shutil.rmtree(folder / name, ignore_errors=True)
@@ -99,7 +100,10 @@ def build(plans: Sequence[Plan], folder: pathlib.Path, cache: pathlib.Path) -> l
 
 
 def install(requirements: Sequence[str], folder: pathlib.Path) -> None:
-    """Install into a folder, once, and compile; MissingError when that fails."""
+    """Install requirements into a folder unless they are already there.
+
+    Raise MissingError on failure.
+    """
     stamp = folder / "requirements.txt"
     wanted = "\n".join(requirements)
     if stamp.exists() and stamp.read_text(encoding="utf-8") == wanted:
@@ -140,7 +144,7 @@ def _input(rng: random.Random, template: Any) -> str:
 
 
 def stamp(packages: Iterable[Package], seed: int, pythons: Sequence[tuple[Any, str]]) -> str:
-    """Differs when a set built now would differ."""
+    """Return a digest of everything that determines the data set, to detect an outdated copy."""
     digest = hashlib.sha256()
     for part in _parts(packages, seed, pythons):
         digest.update(part)
@@ -157,7 +161,7 @@ def _parts(
 
 
 def version_of(python: pathlib.Path) -> str:
-    """`3.11` of an interpreter; MissingError when it does not run."""
+    """Return an interpreter's version, such as `3.11`. Raise MissingError if it does not run."""
     if python == pathlib.Path(sys.executable):
         return f"{sys.version_info[0]}.{sys.version_info[1]}"
     code = "import sys; print('%d.%d' % sys.version_info[:2])"

@@ -1,4 +1,4 @@
-"""What later commits do to a package's source around a bug, without fixing it. Pure."""
+"""Source transformations that simulate later commits which change code but do not fix its bug."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ _MARKED = re.compile(r"⟦(.*?)⟧", re.DOTALL)
 
 
 def unmarked(text: str) -> str:
-    """The text without the marks of what may be extracted."""
+    """Remove the `⟦` and `⟧` marks around extractable expressions."""
     return text.replace("⟦", "").replace("⟧", "")
 
 
 def extracted(text: str, name: str) -> str:
-    """The marked expression moved into a new function `name` at the end of the module."""
+    """Move the marked expression into a new function `name` at the end of the module."""
     found = _MARKED.search(text)
     if found is None:
         return text
@@ -32,7 +32,7 @@ def extracted(text: str, name: str) -> str:
 
 
 def hoisted(text: str, name: str) -> str:
-    """The marked expression put into a variable `name` first; unchanged where that cannot be."""
+    """Assign the marked expression to a variable `name` before its statement, where possible."""
     found = _MARKED.search(text)
     if found is None:
         return unmarked(text)
@@ -52,7 +52,7 @@ def hoisted(text: str, name: str) -> str:
 
 
 class _Named(ast.NodeTransformer):
-    """Calls of a name become the name."""
+    """Replaces each call of a name with the bare name."""
 
     def __init__(self, name: str) -> None:
         self._name = name
@@ -64,7 +64,7 @@ class _Named(ast.NodeTransformer):
 
 
 def _call_in_head(statement: ast.stmt, name: str) -> ast.Call | None:
-    """The call of `name` that the statement makes itself, first and once, not in a loop of it."""
+    """Return the call of `name` that the statement evaluates once and unconditionally, or None."""
     if isinstance(statement, ast.If):
         heads: list[ast.AST] = [statement.test]
     elif isinstance(statement, ast.Assign | ast.AugAssign | ast.Expr | ast.Return | ast.Assert):
@@ -83,7 +83,7 @@ def _call_in_head(statement: ast.stmt, name: str) -> ast.Call | None:
 
 
 def renamed(texts: Mapping[str, str], pairs: Sequence[tuple[str, str]]) -> dict[str, str]:
-    """Every word replaced by its pair's other word, in all texts: the files that changed."""
+    """Rename whole words by `(old, new)` pairs in all files, and return the files that changed."""
     changed = {}
     for file, text in texts.items():
         now = text
@@ -95,7 +95,7 @@ def renamed(texts: Mapping[str, str], pairs: Sequence[tuple[str, str]]) -> dict[
 
 
 def shifted(text: str, rng: random.Random) -> str:
-    """Comments and blank lines put between statements, so that almost every line moves."""
+    """Insert comment lines between statements, so that almost every line number changes."""
     lines = text.splitlines()
     tree = ast.parse(text)
     starts = {_first_line(node) for node in ast.walk(tree) if isinstance(node, ast.stmt)}
@@ -114,12 +114,12 @@ def shifted(text: str, rng: random.Random) -> str:
 
 
 def reformatted(text: str) -> str:
-    """Source as another formatter would have it: other line breaks, no comments."""
+    """Reformat the source with different line breaks and without comments."""
     return ast.unparse(ast.parse(text)) + "\n"
 
 
 def edited(text: str, function: str, rng: random.Random) -> str:
-    """The function with its local names changed, branches swapped and statements added."""
+    """Rename a function's local variables, swap some of its branches and add a statement."""
     tree = ast.parse(text)
     for node in _find(tree, function):
         _rename_locals(node)
@@ -133,7 +133,7 @@ def edited(text: str, function: str, rng: random.Random) -> str:
 
 
 def widened(text: str, function: str) -> str:
-    """The function with one more `or`, which never holds, in each of its conditions."""
+    """Append an `or` operand that is always false to each condition in a function."""
     tree, more = ast.parse(text), ast.parse("__name__.isdigit()", mode="eval").body
     for node in (inner for found in _find(tree, function) for inner in ast.walk(found)):
         if isinstance(node, ast.If | ast.While | ast.IfExp | ast.Assert):
@@ -142,7 +142,7 @@ def widened(text: str, function: str) -> str:
 
 
 def set_by_helper(text: str, function: str) -> str:
-    """The function sets elements through a new one."""
+    """Rewrite a function's item assignments as calls of a new helper function."""
     tree = ast.parse(text)
     for node in list(_find(tree, function)):
         _Setting().visit(node)
@@ -161,7 +161,7 @@ class _Setting(ast.NodeTransformer):
 
 
 def decorated(text: str, function: str) -> str:
-    """The function wrapped by a decorator that counts its calls."""
+    """Wrap a function in a decorator that counts its calls."""
     tree = ast.parse(text)
     for node in _find(tree, function):
         node.decorator_list.append(ast.Name("_counted", ast.Load()))
@@ -185,7 +185,10 @@ def _counted(function):
 
 
 def rethrown(text: str, function: str, how: str) -> str:
-    """The function turns any error into a RuntimeError, raised `how`: `from error`, `from None`."""
+    """Make a function re-raise every error as RuntimeError.
+
+    `how` is `from error` or `from None`.
+    """
     tree = ast.parse(text)
     handler = f"raise RuntimeError(f'{function.rpartition('.')[2]} failed: {{error}}') {how}"
     for node in _find(tree, function):
@@ -198,7 +201,7 @@ def rethrown(text: str, function: str, how: str) -> str:
 
 
 def _find(tree: ast.Module, function: str) -> Iterator[Function]:
-    """The functions of this qualified name, `Class.method` or `outer.inner`."""
+    """Yield the functions with a qualified name such as `Class.method` or `outer.inner`."""
     *outer, name = function.split(".")
     scopes: list[ast.AST] = [tree]
     for part in outer:
@@ -239,7 +242,7 @@ def _rename_locals(function: Function) -> None:
 
 
 def _free_names(text: str, expression: str) -> list[str]:
-    """What the expression needs from the function around it, in order of appearance."""
+    """Return the local variables that an expression uses, in order of appearance."""
     tree = ast.parse(text)
     known = set(dir(builtins)) | set(_module_names(tree.body))
     inner = ast.walk(ast.parse(expression.strip(), mode="eval"))
@@ -271,7 +274,8 @@ def _first_line(node: ast.stmt) -> int:
 
 
 def _is_late(line: str) -> bool:
-    """Whether the statement does not begin its line: nothing may be put before it."""
+    """Return whether the line continues an earlier construct, so no comment may be put before
+    it."""
     return line.lstrip().startswith(("elif", "else", "except", "finally", ")", "]", "}", '"', "'"))
 
 

@@ -1,4 +1,4 @@
-"""The labelled set as files: `texts/NNNN.txt`, `live/NNNN.json`, and `labels.tsv` beside them."""
+"""Reads and writes the data set's files: `texts/NNNN.txt`, `live/NNNN.json` and `labels.tsv`."""
 
 from __future__ import annotations
 
@@ -11,15 +11,19 @@ from fuzzfarm.harness.failures.failure import Failure, from_record
 
 LABELS = "labels.tsv"
 PARTS = ("dev", "held-out")
-"""A fingerprint is worked on with the first, and only judged by the second."""
+"""The parts of the data set.
+
+`dev` is for tuning the fingerprint, `held-out` only for scoring it.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Sighting:
-    """One failing execution of a planted bug, and how it came about.
+    """One crash caused by an injected bug, and the conditions that produced it.
 
-    `name` is the stem of its files. `own` are the package's modules. `expected` is the type of the
-    planted failure. `live`: there is a record of the live failure beside the text.
+    `name` is the stem of its file names. `own` lists the package's modules. `expected` is the type
+    of the injected failure. `live` is true if the live exception was recorded in addition to the
+    text.
     """
 
     name: str
@@ -37,22 +41,25 @@ class Sighting:
 
 
 def text_file(folder: pathlib.Path, sighting: Sighting) -> pathlib.Path:
-    """Where the sighting's text is: what a terminal or a log showed."""
+    """Return the path of the crash's text, as a terminal or a log showed it."""
     return folder / "texts" / f"{sighting.name}.txt"
 
 
 def live_file(folder: pathlib.Path, sighting: Sighting) -> pathlib.Path:
-    """Where the record of the sighting's live failure is, if it has one."""
+    """Return the path of the record of the crash's live exception, which may not exist."""
     return folder / "live" / f"{sighting.name}.json"
 
 
 def live_failure(folder: pathlib.Path, sighting: Sighting) -> Failure:
-    """The failure as a worker would have seen it; OSError without a record."""
+    """Return the failure as a worker would have recorded it.
+
+    Raise OSError if there is no record.
+    """
     return from_record(json.loads(live_file(folder, sighting).read_text(encoding="utf-8")))
 
 
 def save(folder: pathlib.Path, sightings: Iterable[Sighting]) -> None:
-    """Write the labels: a header, then one line of tab-separated fields for each sighting."""
+    """Write the labels file: a header, then one tab-separated line for each crash."""
     names = [field.name for field in dataclasses.fields(Sighting)]
     lines = ["\t".join(names)]
     for sighting in sightings:
@@ -62,12 +69,12 @@ def save(folder: pathlib.Path, sightings: Iterable[Sighting]) -> None:
 
 
 def load(folder: pathlib.Path, part: str = "all") -> list[Sighting]:
-    """The sightings of one part, or of `all`, in their order; OSError when nothing was built."""
+    """Return the crashes of one part, or of `all`. Raise OSError if the data set is not built."""
     header, *lines = (folder / LABELS).read_text(encoding="utf-8").splitlines()
     names = header.split("\t")
     found = []
     for line in lines:
         row = dict(zip(names, line.split("\t"), strict=True))
         own, live = tuple(row.pop("own").split(",")), row.pop("live") == "True"
-        found.append(Sighting(**row, own=own, live=live))  # every other field is text
+        found.append(Sighting(**row, own=own, live=live))  # all other fields are strings
     return [item for item in found if part in ("all", item.part)]

@@ -1,4 +1,4 @@
-"""Planted bugs as data: which package, which edit of its source, and what makes it fail."""
+"""Reads the definitions of injected bugs: the package, the source edit and the failing inputs."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 PACKAGES = pathlib.Path(__file__).parent / "packages"
-"""One TOML file for each package."""
+"""The folder with one TOML file for each package."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Edit:
-    """Replace `old`, found exactly once in `file`, by `new`.
+    """A replacement of `old`, which must occur exactly once in `file`, with `new`.
 
-    In `new`, `⟦expression⟧` is what some commits extract into a function of its own.
+    In `new`, `⟦expression⟧` marks the code that some simulated commits extract into a function.
     """
 
     file: str
@@ -26,13 +26,14 @@ class Edit:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Bug:
-    """One bug: `edits` plant it, `entries` of its package reach it with `inputs`.
+    """An injected bug. `edits` inject it, and the package's `entries` reach it with `inputs`.
 
-    `kind` is as of a failure, `type` the exception's class or the signal. `function` (a qualified
-    name in the first edit's file) is where it fails. `rename` are words that a commit replaces.
-    `direct` is an entry of its own, if there is one, with little between it and the failing
-    function. Inputs are texts in which `«w»` is a word and `«n»` a number, drawn for each sighting,
-    or `[before, repeated, times, after]`.
+    `kind` is a `Failure.kind`, and `type` is the exception class or the signal. `function` is the
+    qualified name of the failing function in the first edit's file. `rename` lists the words that a
+    simulated commit renames. `direct` is an optional entry point close to the failing function.
+
+    An input is a text or a list `[before, repeated, times, after]`. Each crash replaces `«w»` in it
+    with a random word and `«n»` with a random number.
     """
 
     name: str
@@ -49,11 +50,11 @@ class Bug:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Package:
-    """A released package, its pinned requirements (itself first), and what to call in it.
+    """A released package, its pinned requirements (itself first), and its entry points.
 
-    `entries` are expressions of `text` (or `data`), or bodies of a function of them when they have
-    several lines; inputs are texts in `encoding`. `guards` (`file:function`) turn any error into
-    one of another type in one commit.
+    Each of `entries` is an expression that uses `text` or `data`, or a function body if it has
+    several lines. Inputs are encoded with `encoding`. `guards` lists the functions
+    (`file:function`) that a simulated commit changes to re-raise every error as another type.
     """
 
     name: str
@@ -68,12 +69,12 @@ class Package:
 
 
 def packages(folder: pathlib.Path = PACKAGES) -> list[Package]:
-    """Every package of the folder, by name; KeyError or TOMLDecodeError for a malformed file."""
+    """Read all packages in the folder. Raise KeyError or TOMLDecodeError for a malformed file."""
     return [read(path) for path in sorted(folder.glob("*.toml"))]
 
 
 def read(path: pathlib.Path) -> Package:
-    """One package's file."""
+    """Read one package's TOML file."""
     table = tomllib.loads(path.read_text(encoding="utf-8"))
     entries: dict[str, str] = table["entries"]
     return Package(
@@ -106,9 +107,9 @@ def _bug(table: dict[str, Any], entries: tuple[str, ...]) -> Bug:
 
 
 def planted(bug: Bug, source: Callable[[str], str]) -> dict[str, str]:
-    """The edited files' texts, marks of extractable expressions included.
+    """Apply a bug's edits and return the edited texts by file name, with the `⟦⟧` marks.
 
-    `source` gives a file's text; ValueError when an edit's place is not there exactly once.
+    `source` returns a file's text. Raise ValueError unless each edit matches exactly once.
     """
     texts: dict[str, str] = {}
     for edit in bug.edits:

@@ -1,6 +1,7 @@
-"""One sighting: a commit of a package with its bug, laid out and driven as on some machine.
+"""Produces one crash: installs a simulated commit of a buggy package and runs a driver script.
 
-A child is really run; the paths in what it printed are written as if its tree were the root.
+The driver runs in a real subprocess. Paths in its output are rewritten as if its temporary folder
+were the file system root.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package, planted
 
 HERE = pathlib.Path(__file__).parent
 ROOT = pathlib.Path(early_start.ROOT)
-"""Where the farm is imported from."""
+"""The folder from which fuzzfarm is imported."""
 TIMEOUT_S = 60.0
-"""Wall seconds that a child may take; most need a tenth of a second."""
+"""Time limit of a driver process in wall seconds. Most take a tenth of a second."""
 _HOME = "/" + "home"
 LAYOUTS: Mapping[str, tuple[float, str, str]] = {
     "venv": (
@@ -42,9 +43,9 @@ LAYOUTS: Mapping[str, tuple[float, str, str]] = {
     "source": (9, "/app/src", "/app/tools"),
     "build": (10, "/tmp/build-4711/{package}", "/tmp/build-4711"),
 }
-"""How often each is drawn, where the package is in it, and where the driver.
+"""The simulated installations, each with its weight, package folder and driver folder.
 
-In `bare` the package is without its source: its tracebacks have no source lines.
+In `bare`, the package has only bytecode, so its tracebacks have no source lines.
 """
 WORDS = ("load", "read", "handle", "process", "check", "parse_one", "ingest", "convert", "fetch")
 JOBS = ("intake", "nightly", "report", "sync", "upload", "crawl", "index", "preview", "feed")
@@ -52,7 +53,10 @@ JOBS = ("intake", "nightly", "report", "sync", "upload", "crawl", "index", "prev
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Plan:
-    """One sighting to be made: every choice drawn beforehand, so that the order does not matter."""
+    """The plan for one crash.
+
+    All random choices are made in advance, so plans can run in any order.
+    """
 
     name: str
     package: Package
@@ -70,7 +74,9 @@ class Plan:
 def make(
     plan: Plan, folder: pathlib.Path, cache: pathlib.Path, scratch: pathlib.Path
 ) -> Sighting | str:
-    """Run one sighting's driver in its tree; the label, or why there is none."""
+    """Run a plan's driver, and return the labelled crash, or a line that explains why there is
+    none.
+    """
     sighting = Sighting(
         name=plan.name,
         bug=f"{plan.package.name}:{plan.bug.name}",
@@ -95,7 +101,8 @@ def make(
             return (
                 f"{plan.name} {sighting.bug} {plan.commit} {plan.route}: exit {code}: {end[:150]}"
             )
-        if plan.seed % 5 == 0:  # as Python before 3.11 prints it, and many loggers
+        # Remove the caret lines, which Python before 3.11 and many loggers do not print.
+        if plan.seed % 5 == 0:
             text = re.sub(r"(?m)^.*    [~^][~^ ]*\r?\n", "", text)
         text_file(folder, sighting).write_text(text, encoding="utf-8")
         if plan.bug.kind == "death":
@@ -111,7 +118,7 @@ def make(
 
 
 def sources(plan: Plan, read: Mapping[str, str]) -> dict[str, str]:
-    """The files that the bug and the commit change, from the released ones in `read`."""
+    """Return the files that the bug and the commit change. `read` holds the released files."""
     bug, rng = plan.bug, random.Random(plan.seed)
     texts = planted(bug, read.__getitem__)
     first, name = bug.edits[0].file, bug.function
@@ -139,31 +146,34 @@ def sources(plan: Plan, read: Mapping[str, str]) -> dict[str, str]:
         return {file: commits.reformatted(text) for file, text in texts.items()}
     if plan.commit != "base":
         everything = {**read, **texts}
-        # The same later revision of all files, whichever sighting meets it.
+        # Seed by commit and file, so that all crashes of one commit see the same revision.
         for file, text in everything.items():
             texts[file] = commits.shifted(text, random.Random(f"{plan.commit} {file}"))
     return texts
 
 
 def read_routes() -> dict[str, dict[str, Any]]:
-    """The ways to call a package, by name."""
+    """Return the driver templates (routes) from `routes.toml`, by name."""
     return tomllib.loads((HERE / "routes.toml").read_text(encoding="utf-8"))
 
 
 @functools.cache
 def _released(folder: pathlib.Path, own: tuple[str, ...]) -> Mapping[str, str]:
-    """The texts of the package's own modules that a commit may change."""
+    """Return the source of the package's own modules that a simulated commit may change."""
     found = {}
     for module in own:
         single = folder / f"{module}.py"
         for path in [single] if single.exists() else sorted((folder / module).rglob("*.py")):
-            if path.stat().st_size < 200_000:  # larger ones are tables
+            if path.stat().st_size < 200_000:  # larger files are data tables
                 found[path.relative_to(folder).as_posix()] = path.read_text(encoding="utf-8")
     return found
 
 
 def _tree(plan: Plan, cache: pathlib.Path, root: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
-    """Lay out the package and the driver; where the package is, and the driver's file."""
+    """Write the package and the driver under `root`.
+
+    Return the package's folder and the driver file.
+    """
     installed = cache / "installed" / plan.package.name
     site = root / _site(plan).lstrip("/")
     for module in plan.package.own:
@@ -221,7 +231,7 @@ def _driver(plan: Plan, body: str, word: str, job: str, rng: random.Random) -> s
 def _run(
     plan: Plan, cache: pathlib.Path, site: pathlib.Path, driver: pathlib.Path, record: pathlib.Path
 ) -> tuple[str, int]:
-    """What the driver printed on both streams, and its exit code."""
+    """Run the driver, and return its combined stdout and stderr and its exit code."""
     installed = cache / "installed"
     places = (site, installed / plan.package.name, installed / "_tools", HERE / "recorder", ROOT)
     data = next(parent for parent in driver.parents if (parent / "input").exists()) / "input"
@@ -259,7 +269,7 @@ def _run(
 
 
 def _shown(text: str, form: str, seed: int) -> str:
-    """The text as a container's log or a dated one shows it."""
+    """Prefix each line as a container log or a timestamped log would, depending on `form`."""
     if form == "container":
         return "".join(f"web-{seed % 3 + 1}  | {line}\n" for line in text.splitlines())
     if form == "dated":
@@ -288,7 +298,7 @@ def _standard(plan: Plan) -> str:
 
 
 def _is_planted(plan: Plan, text: str) -> bool:
-    """Whether it shows the planted failure, and no other."""
+    """Return whether the output shows the injected failure."""
     match plan.bug.kind:
         case "death":
             return "Fatal Python error" in text

@@ -1,4 +1,4 @@
-"""How well a grouping of sightings agrees with their bugs: pairwise F1 and V-measure. Pure."""
+"""Scores a grouping of crashes against their true bugs, with pairwise F1 and V-measure."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from collections.abc import Hashable, Iterable, Sequence
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Scores:
-    """Each figure is from 0 to 1, but for `groups`, a count.
+    """The scores of a grouping. `groups` is a count, and every other field is between 0 and 1.
 
-    `precision`: of the pairs put into one group, those of one bug; `recall`: of the pairs of one
-    bug, those put into one group; `f1`: their harmonic mean. `homogeneity`, `completeness` and
-    `v_measure` are those of Rosenberg and Hirschberg (2007), with equal weights.
+    `precision` is the fraction of same-group pairs that have the same bug. `recall` is the fraction
+    of same-bug pairs that are in the same group. `f1` is their harmonic mean. `homogeneity`,
+    `completeness` and `v_measure` follow Rosenberg and Hirschberg (2007), with equal weights.
     """
 
     f1: float
@@ -28,7 +28,10 @@ class Scores:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Confusion:
-    """A mistake that costs `pairs` pairs: bugs in one group, or one bug in several groups."""
+    """A wrong merge of bugs or a wrong split of one bug.
+
+    `pairs` counts the affected crash pairs.
+    """
 
     pairs: int
     bugs: tuple[str, ...]
@@ -36,9 +39,9 @@ class Confusion:
 
 
 def score(bugs: Sequence[str], keys: Sequence[Hashable]) -> Scores:
-    """Compare the groups that `keys` make with the bugs; ValueError unless both are as long.
+    """Score the grouping by `keys` against `bugs`. Raise ValueError if their lengths differ.
 
-    Nothing wrong is 1: of no pairs, all are right.
+    A score is 1 if there are no pairs to get wrong.
     """
     cells = collections.Counter(zip(bugs, keys, strict=True))
     of_bug, of_key = collections.Counter(bugs), collections.Counter(keys)
@@ -60,7 +63,7 @@ def score(bugs: Sequence[str], keys: Sequence[Hashable]) -> Scores:
 
 
 def merged(bugs: Sequence[str], keys: Sequence[Hashable]) -> list[Confusion]:
-    """Pairs of bugs that share groups, and those groups' keys; the costliest first."""
+    """Return the pairs of bugs that share a group, with those groups' keys, costliest first."""
     inside: dict[Hashable, collections.Counter[str]] = collections.defaultdict(collections.Counter)
     for bug, key in zip(bugs, keys, strict=True):
         inside[key][bug] += 1
@@ -77,7 +80,9 @@ def merged(bugs: Sequence[str], keys: Sequence[Hashable]) -> list[Confusion]:
 
 
 def split(bugs: Sequence[str], keys: Sequence[Hashable]) -> list[Confusion]:
-    """Bugs in several groups, and those groups' keys, largest first; the costliest bug first."""
+    """Return the bugs that span several groups, costliest first, with keys by descending group
+    size.
+    """
     groups: dict[str, collections.Counter[Hashable]] = collections.defaultdict(collections.Counter)
     for bug, key in zip(bugs, keys, strict=True):
         groups[bug][key] += 1
@@ -96,14 +101,14 @@ def _pairs(counts: Iterable[int]) -> int:
 
 
 def _entropy(counts: Iterable[int]) -> float:
-    """Shannon entropy of the shares, in nats."""
+    """Return the Shannon entropy of a distribution given as counts, in nats."""
     known = list(counts)
     total = sum(known)
     return -sum(count / total * math.log(count / total) for count in known)
 
 
 def _ratio(part: float, whole: float) -> float:
-    # Entropies are sums of rounded logarithms: keep their ratio within its range.
+    # Clamp the ratio, because entropies have rounding errors.
     return min(max(part / whole, 0.0), 1.0) if whole > 1e-12 else 1.0
 
 

@@ -1,6 +1,6 @@
-"""Rules to compare a fingerprint with: the usual simple ones, and those of two known tools.
+"""Baseline rules for grouping crashes: common simple ones, and those of Hypothesis and ClusterFuzz.
 
-Each takes a failure and the package's own modules, and says what group it belongs to.
+Each rule takes a failure and the package's own modules, and returns a group key.
 """
 
 from __future__ import annotations
@@ -13,40 +13,40 @@ Rule = Callable[[Failure, tuple[str, ...]], Hashable]
 
 
 def full_stack(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """Type and every frame with its line, of the failure and of what is behind it."""
+    """Group by the type and all frames with line numbers, of the exception and its whole chain."""
     del own
     return tuple((link.type, *map(_place, link.frames)) for link in (failure, *failure.chain))
 
 
 def innermost_frame(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """The function that raised, whosever it is."""
+    """Group by the function that raised the exception, in whichever package it is."""
     del own
     return tuple(map(_function, failure.frames[-1:]))
 
 
 def top_frames(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """The three innermost functions."""
+    """Group by the three innermost functions."""
     del own
     return tuple(map(_function, failure.frames[-3:]))
 
 
 def type_only(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """The exception's type."""
+    """Group by the exception's type."""
     del own
     return failure.type
 
 
 def root_frame(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """Type and innermost application function of the exception that began the chain."""
+    """Group by the type and innermost application function of the chain's original exception."""
     root = failure.chain[-1] if failure.chain else failure
     frames = [frame for frame in root.frames if _is_own(frame, own)] or root.frames[-1:]
     return (root.type, *map(_function, frames[-1:]))
 
 
 def hypothesis_rule(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """Type, file and line of where it was raised, and the same of its context and members.
+    """Group by the type, file and line of each exception in the chain.
 
-    As `InterestingOrigin` of Hypothesis (internal/escalation.py), which is this for one exception.
+    For a single exception, this equals Hypothesis's `InterestingOrigin` (internal/escalation.py).
     """
     del own
     links = (failure, *failure.chain)
@@ -54,7 +54,7 @@ def hypothesis_rule(failure: Failure, own: tuple[str, ...]) -> Hashable:
 
 
 def clusterfuzz_rule(failure: Failure, own: tuple[str, ...]) -> Hashable:
-    """Type and the names of the three innermost functions, as ClusterFuzz's crash state."""
+    """Group by the type and the three innermost function names, like ClusterFuzz's crash state."""
     del own
     return (failure.type, *(_bare(frame) for frame in failure.frames[-3:]))
 
@@ -75,7 +75,7 @@ def _bare(frame: Frame) -> str:
 
 
 def _leaf(frame: Frame) -> str:
-    """The file's name without its folders, which differ from machine to machine."""
+    """Return the frame's file name without its folders, which differ between machines."""
     return frame.file.replace("\\", "/").rpartition("/")[2] or frame.module.rpartition(".")[2]
 
 

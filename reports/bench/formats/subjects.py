@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 
 def sqlparse_format() -> Callable[[bytes], object]:
-    """`sqlparse.format` of the bytes as Latin-1; its documented error is an expected outcome."""
+    """Return a function that formats Latin-1 bytes with sqlparse and ignores `SQLParseError`."""
     import sqlparse
     from sqlparse.exceptions import SQLParseError
 
@@ -21,23 +21,24 @@ def sqlparse_format() -> Callable[[bytes], object]:
 
 
 def sqlglot_parse() -> Callable[[bytes], object]:
-    """`sqlglot.parse` of the bytes as Latin-1."""
+    """Return a function that parses Latin-1 bytes with sqlglot and ignores all errors."""
     import sqlglot
 
     logging.getLogger("sqlglot").disabled = True
-    sqlglot.parse("SELECT 1")  # which imports the rest
+    sqlglot.parse("SELECT 1")  # triggers sqlglot's lazy imports
 
     def run(data: bytes) -> object:
         try:
             return sqlglot.parse(data.decode("latin-1"))
-        except Exception:  # plain atheris would end at the first bug, and only speed is asked for
+        # Plain atheris would stop at the first bug, and only speed is measured here.
+        except Exception:
             return None
 
     return run
 
 
 def nothing() -> Callable[[bytes], object]:
-    """A subject that does next to nothing."""
+    """Return a function that does almost no work."""
     return id
 
 

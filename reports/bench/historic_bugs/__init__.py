@@ -1,4 +1,4 @@
-"""Real bugs of released packages: each shows in one version, and not in a later one."""
+"""Real bugs in released packages, each with a vulnerable version and a later fixed version."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ from typing import Any
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Bug:
-    """One bug. `pins` are the exact environments in which it was seen and not seen.
+    """A historic bug. The `pins_` fields are the exact environments in which it did and did not
+    occur.
 
-    `difficulty` goes from 1 (random bytes find it) to 5 (state, time zone, concurrency).
+    `difficulty` ranges from 1 (random bytes find it) to 5 (it needs state, a time zone or
+    concurrency).
     """
 
     id: str
@@ -21,24 +23,28 @@ class Bug:
     vulnerable: str
     fixed: str
     what: str
-    """Class of the bug: wrong exception, hang, wrong result…"""
+    """The class of the bug, such as a wrong exception, a hang or a wrong result."""
     oracle: str
     input: str
     difficulty: int
     link: str
     series: str
-    """`public`, the short list to measure by, or `further`, from the same packages' changelogs."""
+    """`public` for the short benchmark list, or `further` for more bugs from the same
+    changelogs."""
     pins_vulnerable: tuple[str, ...] = ()
     pins_fixed: tuple[str, ...] = ()
 
     @property
     def selection(self) -> str:
-        """What a user types to look for it: no check, no subject of several, no hint."""
+        """The selection that a user would type.
+
+        It names no check or subject, so it gives no hint.
+        """
         return f"{self.target}@{self.package}=={self.vulnerable}"
 
 
 def bugs() -> list[Bug]:
-    """All bugs of the JSON files beside this one, in their order."""
+    """Return all bugs from the JSON files in this folder, with the `public` series first."""
     found: list[Bug] = []
     for path in sorted(pathlib.Path(__file__).parent.glob("*.json"), reverse=True):
         records: list[dict[str, Any]] = json.loads(path.read_text(encoding="utf-8"))

@@ -1,4 +1,4 @@
-"""Sixteen planted crashes of different shapes, for `fuzz bench minimize`."""
+"""Sixteen injected bugs with different input shapes, for `fuzz bench minimize`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 

@@ -1,4 +1,4 @@
-"""Readers whose planted bugs are no plain exceptions: a hang, a native death, memory, recursion."""
+"""Parsers whose injected bugs are a hang, an abort, unbounded memory use and endless recursion."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.reports.bench.minimize_planted.plant import plant
 
 
 def hang(data: bytes, _subject: object) -> None:
-    """`%WAIT` below a section in brackets loops for ever."""
+    """Loop forever if `%WAIT` follows `[run]`."""
     section = data.find(b"[run]")
     if section >= 0 and data.find(b"%WAIT", section) >= 0:
         plant("hang")
@@ -19,7 +19,7 @@ def hang(data: bytes, _subject: object) -> None:
 
 
 def abort(data: bytes, _subject: object) -> None:
-    """A record of type 7 below a mark of two bytes ends the process; of type 9, another way."""
+    """Abort if a type 7 record follows the two-byte marker. A type 9 record is a different bug."""
     mark = data.find(b"\xca\xfe")
     if mark < 0:
         return
@@ -36,7 +36,7 @@ def _refuse() -> None:
 
 
 def memory(data: bytes, _subject: object) -> None:
-    """`grow:` and a number of two digits or more keeps all memory there is."""
+    """Allocate memory without limit if `grow:` is followed by a number of two or more digits."""
     if re.search(rb"grow:[1-9]\d", data):
         plant("memory")
         kept = []
@@ -45,7 +45,7 @@ def memory(data: bytes, _subject: object) -> None:
 
 
 def recursion(data: bytes, _subject: object) -> None:
-    """An entity that is used and defined by itself, over any number of others."""
+    """Recurse endlessly if a used entity refers to itself, directly or through other entities."""
     found = re.findall(rb"([a-z0-9]+)=([^;\n]*);", data)
     entities = {name: re.findall(rb"&([a-z0-9]+)", value) for name, value in found}
     for used in re.findall(rb"^use ([a-z0-9]+)$", data, re.MULTILINE):
@@ -53,7 +53,7 @@ def recursion(data: bytes, _subject: object) -> None:
 
 
 def _expand(entities: dict[bytes, list[bytes]], name: bytes, depth: int) -> None:
-    if depth == len(entities) + 1:  # more than any definition that ends can need
+    if depth == len(entities) + 1:  # deeper than any acyclic definition can go
         plant("recursion")
     for other in entities.get(name, []):
         _expand(entities, other, depth + 1)

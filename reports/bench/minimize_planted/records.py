@@ -1,4 +1,4 @@
-"""Readers of binary records with planted bugs; see `texts` for why some have several."""
+"""Parsers of binary records with injected bugs. `texts` explains why some have several bugs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ from fuzzfarm.reports.bench.minimize_planted.plant import plant
 
 
 def frames(data: bytes, _subject: object) -> None:
-    """Commands as RESP: `EVAL` with a negative key count; a broken frame is another bug."""
+    """Fail on a RESP `EVAL` command with a negative key count.
+
+    A broken frame is a different bug.
+    """
     at = 0
     while at < len(data):
         if data[at] != 0x2A:
@@ -40,21 +43,24 @@ def _torn() -> None:
 
 
 def checksum(data: bytes, _subject: object) -> None:
-    """The first byte is the sum of the others, and `@!` is among them."""
+    """Fail if the first byte is the checksum of the rest, and the rest contains `@!`."""
     if data and sum(data[1:]) % 256 == data[0] and b"@!" in data[1:]:
         plant("checksum")
         raise RuntimeError("payload")
 
 
 def repeats(data: bytes, _subject: object) -> None:
-    """`<a>` at least forty times."""
+    """Fail if `<a>` occurs at least forty times."""
     if data.count(b"<a>") >= 40:
         plant("repeats")
         raise OverflowError("too many")
 
 
 def guard(data: bytes, _subject: object) -> None:
-    """A record `T` with a size of zero while `safe` is on; switched off, another bug shows."""
+    """Fail on a `T` record of size zero while `safe` is on.
+
+    With `safe` off, it is a different bug.
+    """
     safe = False
     for record in data.split(b"|"):
         if record in (b"safe=1", b"safe=0"):

@@ -1,7 +1,7 @@
-"""Readers of text with planted bugs; every reader has the bug it is named for, some have others.
+"""Text parsers with injected bugs. Each has the bug that it is named after, and some have another.
 
-The other bugs are where an input goes that lost a part it needs: a minimizer that only asks
-whether something fails slips to them.
+An input triggers the other bug when it loses a necessary part. A minimizer that only checks for any
+failure slips to that bug.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fuzzfarm.reports.bench.minimize_planted.plant import plant
 
 
 def tokens(data: bytes, _subject: object) -> None:
-    """`BEGIN#7` and, later, `COMMIT!`; a commit without a begin is another bug."""
+    """Fail if `COMMIT!` follows `BEGIN#7`. A commit without a begin is a different bug."""
     commit = data.find(b"COMMIT!")
     if commit < 0:
         return
@@ -33,7 +33,7 @@ _CLOSES = {0x29: 0x28, 0x5D: 0x5B, 0x7D: 0x7B}
 
 
 def nesting(data: bytes, _subject: object) -> None:
-    """Brackets that balance and are twelve deep; one that closes wrongly is another bug."""
+    """Fail on balanced brackets nested twelve deep. A mismatched bracket is a different bug."""
     waiting: list[int] = []
     deepest = 0
     for byte in data:
@@ -56,7 +56,7 @@ def _mismatch(deepest: int) -> None:
 
 
 def sql(data: bytes, _subject: object) -> None:
-    """A `--` in a quoted text of a statement that ends; an open quote is another bug."""
+    """Fail on a complete SELECT with `--` in a string. An unclosed quote is a different bug."""
     text = data.decode("latin-1")
     at = 0
     commented = False
@@ -82,7 +82,10 @@ def _open_quote() -> None:
 
 
 def json(data: bytes, _subject: object) -> None:
-    """A rate below zero in the limits of a user; a user without a name is another bug."""
+    """Fail on a user with a negative rate limit.
+
+    If that user has no name, it is a different bug.
+    """
     try:
         document = library.loads(data)
     except ValueError:
@@ -109,7 +112,10 @@ def _nameless() -> None:
 
 
 def header(data: bytes, _subject: object) -> None:
-    """`Retry-After:` and a negative number, below `FARM/1.0`; without it, another bug."""
+    """Fail on a negative `Retry-After:` after `FARM/1.0`.
+
+    Without that line, it is a different bug.
+    """
     first, *lines = data.split(b"\n")
     for line in lines:
         key, _, value = line.partition(b":")
@@ -126,7 +132,7 @@ def _headless() -> None:
 
 
 def number(data: bytes, _subject: object) -> None:
-    """A `size=` above 65535."""
+    """Fail on a `size=` value above 65535."""
     for found in re.finditer(rb"size=(\d{1,18})", data):
         if int(found[1]) > 65535:
             plant("number")
@@ -134,7 +140,10 @@ def number(data: bytes, _subject: object) -> None:
 
 
 def name(data: bytes, _subject: object) -> None:
-    """`get NAME;` after `drop NAME;` of the same name; of a name never set is another bug."""
+    """Fail on `get NAME;` after `drop NAME;`.
+
+    Getting a name that was never set is a different bug.
+    """
     names: set[bytes] = set()
     dropped: set[bytes] = set()
     for found in re.finditer(rb"(set|drop|get) ([a-z0-9_]+);", data):
@@ -158,7 +167,8 @@ def _unknown() -> None:
 
 
 def unicode(data: bytes, _subject: object) -> None:
-    """UTF-8 in which a letter grows in capitals, and a wide character follows."""
+    """Fail if a character that grows in upper case is followed later by a character above
+    U+FFFF."""
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError:

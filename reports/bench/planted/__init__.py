@@ -1,4 +1,4 @@
-"""A parser with twelve planted bugs, for `fuzz bench keepgoing`."""
+"""A parser with twelve injected bugs, for `fuzz bench keepgoing`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 

@@ -1,4 +1,4 @@
-"""Check `parse` of the planted parser: nothing may be raised."""
+"""The check `parse` of the parser with injected bugs."""
 
 from __future__ import annotations
 
@@ -6,5 +6,5 @@ from fuzzfarm.reports.bench.planted.parser import Parser
 
 
 def check(data: bytes, subject: Parser) -> None:
-    """Any bytes parse."""
+    """Parse the input, which must not raise an exception."""
     subject.parse(data)

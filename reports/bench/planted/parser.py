@@ -1,7 +1,7 @@
-"""A record format whose reader has twelve bugs of different kinds and depths.
+"""A record parser with twelve injected bugs of different kinds and depths.
 
-A record is a line: a tag byte, then the body. Before a bug shows, its number is appended
-to the file named by `PLANTED_LOG`, so that any fuzzer's finds are counted in the same way.
+A record is a line with a tag byte and a body. Just before a bug fails, its number is appended to
+the file named by `PLANTED_LOG`, so that every fuzzer's findings are counted in the same way.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ BUGS = 12
 
 
 class Parser:
-    """Reads records; see the methods for the bugs."""
+    """A record parser whose private methods contain the injected bugs."""
 
     def __init__(self) -> None:
         log = os.environ.get("PLANTED_LOG")
@@ -21,7 +21,7 @@ class Parser:
         self._hit: set[int] = set()
 
     def parse(self, data: bytes) -> int:
-        """Read all records; returns how many there are."""
+        """Parse all records and return their number."""
         records = data.split(b"\n")
         for record in records:
             if record:
@@ -41,7 +41,7 @@ class Parser:
             self._escape(body)
 
     def _plant(self, number: int) -> None:
-        """Say which bug is about to show, once per process."""
+        """Log that this bug is about to occur. Each process logs each bug only once."""
         if self._log >= 0 and number not in self._hit:
             self._hit.add(number)
             os.write(self._log, b"%d\n" % number)

@@ -1,1 +1,2 @@
-"""How soon a planted change is found by a package's own tests: `fuzz run --pytest` or pytest."""
+"""Compares how fast `fuzz run --pytest` and pytest find injected bugs with a package's own
+tests."""

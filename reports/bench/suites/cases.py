@@ -1,4 +1,4 @@
-"""Changes planted in released packages that their own Hypothesis tests can find."""
+"""Bugs to inject into released packages, which the packages' own Hypothesis tests can find."""
 
 from __future__ import annotations
 
@@ -13,18 +13,20 @@ class Suite:
     """A package with tests in its source distribution."""
 
     package: str
-    """`NAME==VERSION`."""
+    """The package as `NAME==VERSION`."""
     tests: str
-    """Path within the source distribution."""
+    """The path of the tests within the source distribution."""
     environ: tuple[tuple[str, str], ...] = ()
     mended: Plant | None = None
-    """A mistake of the tests themselves, which is put right first: it would be found on both sides,
-    whatever is planted. Its file is below the source distribution."""
+    """A fix for a bug in the tests themselves, which both tools would otherwise find in every case.
+
+    Its file path is relative to the source distribution.
+    """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """One change; whichever test fails has found it."""
+    """One injected bug. Any failing test counts as finding it."""
 
     name: str
     suite: Suite
@@ -35,7 +37,7 @@ HPACK: Final = Suite("hpack==4.2.0", "tests")
 PRIORITY: Final = Suite(
     "priority==2.0.0",
     "test",
-    # A stream that is removed while it is blocked stays among the blocked ones of the model.
+    # The test's model keeps a stream in its blocked set after the stream is removed.
     mended=Plant(
         "test/test_priority.py",
         "            self.stream_ids.discard(stream_id)\n",
@@ -51,7 +53,7 @@ PYRSISTENT: Final = Suite(
 SUITES: Final = (HPACK, PRIORITY, PYRSISTENT)
 
 CASES: Final = (
-    # What is left of a number is 128 exactly.
+    # An integer is encoded wrongly when its remaining value is exactly 128.
     Case(
         "hpack_septet",
         HPACK,
@@ -61,7 +63,7 @@ CASES: Final = (
             "    while integer > 128:\n",
         ),
     ),
-    # The limit of a list of headers is 2 KiB by mistake, not 64.
+    # The size limit of a header list is 2 KiB instead of 64 KiB.
     Case(
         "hpack_limit",
         HPACK,
@@ -71,7 +73,7 @@ CASES: Final = (
             "DEFAULT_MAX_HEADER_LIST_SIZE = 2 ** 11\n",
         ),
     ),
-    # A number of too many bytes ends the process.
+    # An integer with too many bytes causes a segmentation fault.
     Case(
         "hpack_death",
         HPACK,
@@ -81,7 +83,7 @@ CASES: Final = (
             'msg = str(__import__("ctypes").string_at(0))\n',
         ),
     ),
-    # A stream that is blocked may be inserted once more.
+    # A blocked stream can be inserted a second time.
     Case(
         "priority_twice",
         PRIORITY,
@@ -92,7 +94,7 @@ CASES: Final = (
             "            raise Dup",
         ),
     ),
-    # A stream that is removed while it is blocked stays known.
+    # Removing a blocked stream leaves it in the table of streams.
     Case(
         "priority_removed",
         PRIORITY,
@@ -114,7 +116,7 @@ CASES: Final = (
             "        return self.stream_id < other.stream_id\n",
         ),
     ),
-    # The last free place of a tail is filled in place: older vectors see it.
+    # The last free slot of a vector's tail is filled in place, which also changes older vectors.
     Case(
         "pyrsistent_shared",
         PYRSISTENT,

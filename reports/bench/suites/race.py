@@ -1,7 +1,7 @@
-"""Runs both sides on one suite, one process at a time, and takes their CPU time.
+"""Runs fuzzfarm and pytest on one suite, one at a time, and measures their CPU time.
 
-Everything that a user pays for counts: to start Python, to import, to collect, and, on our side, to
-confirm a crash in a clean process.
+The time includes everything that a user waits for: starting Python, importing, collecting tests
+and, for fuzzfarm, confirming the crash in a fresh process.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ PYTEST: Final = "pytest"
 _NEEDS: Final = ("pytest>=8.3,<10",)
 _LOOK_S: Final = 0.05
 _SLOW: Final = 6.0
-"""Wall seconds after which a side is ended, as a multiple of its CPU seconds, and a minute."""
+"""A tool's wall time limit is its CPU budget times this factor, plus one minute."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Place:
-    """Where a suite can be run: its unpacked source distribution, and an interpreter."""
+    """The unpacked source distribution of a suite, and the interpreter that runs it."""
 
     sources: pathlib.Path
     python: pathlib.Path
@@ -49,8 +49,7 @@ class Place:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Whole:
-    """A run of an unchanged suite: tests, those that had turns, executions, failing tests, and how
-    long it took."""
+    """The totals of a run of an unchanged suite. `active` counts the tests that were executed."""
 
     tests: int
     active: int
@@ -60,8 +59,10 @@ class Whole:
 
 
 def prepare(suite: Suite, case: Case | None, folder: pathlib.Path) -> Place:
-    """Sources and environment of a suite, with the case's change; kept in `folder` for the next
-    time. MissingError when something cannot be fetched, installed or changed."""
+    """Return the sources and environment of a suite, with the case's bug injected.
+
+    Both are cached in `folder`. Raise MissingError if downloading, installing or patching fails.
+    """
     sources = _sources(suite, folder)
     plant = None if case is None else case.plant
     own = importlib.metadata.requires("fuzzfarm") or []
@@ -81,11 +82,14 @@ def prepare(suite: Suite, case: Case | None, folder: pathlib.Path) -> Place:
 
 
 def _sources(suite: Suite, folder: pathlib.Path) -> pathlib.Path:
-    """The unpacked source distribution, from the package index that pip is configured for."""
+    """Return the unpacked source distribution.
+
+    Download it from pip's package index if necessary.
+    """
     name, _, version = suite.package.partition("==")
     kept = folder / f"{name}-{version}-sources"
     folder.mkdir(parents=True, exist_ok=True)
-    # Pytest looks for settings in all folders above: not beyond this one, in a project around it.
+    # pytest searches parent folders for settings. This file keeps it out of an enclosing project.
     (folder / "pytest.ini").touch()
     if not kept.is_dir():
         with tempfile.TemporaryDirectory(prefix="sources-", dir=folder) as scratch:
@@ -118,7 +122,7 @@ def _download(package: str, folder: pathlib.Path) -> None:
 
 
 def ours(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
-    """CPU seconds until `fuzz run --pytest` tells of a confirmed crash."""
+    """Measure the CPU seconds until `fuzz run --pytest` reports a confirmed crash."""
     executions = 0
     with _fuzz(suite, place, seconds, seed) as run:
         for event, said in run.events(_SLOW * seconds + 60):
@@ -130,7 +134,7 @@ def ours(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
 
 
 def whole(suite: Suite, place: Place, seconds: float) -> Whole:
-    """Outcome of one run to its end."""
+    """Fuzz a suite for the whole time budget and return the totals."""
     tests: dict[str, Any] = {}
     began_s = time.monotonic()
     with _fuzz(suite, place, seconds, 1) as run:
@@ -147,7 +151,7 @@ def whole(suite: Suite, place: Place, seconds: float) -> Whole:
 
 
 def pytest(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
-    """CPU seconds until pytest fails, run again and again with other seeds of Hypothesis."""
+    """Measure the CPU seconds until pytest fails, rerunning it with new Hypothesis seeds."""
     spent_s, number = 0.0, 0
     while spent_s < seconds:
         number += 1
@@ -158,7 +162,7 @@ def pytest(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
             spent_s += run.cpu_s()
             if code is not None and code > 1:
                 return Result(None, number, f"pytest ended with {code}: {run.last_line()}"[:200])
-        if code:  # a failure, or a signal
+        if code:  # a test failed, or a signal killed pytest
             return Result(spent_s if spent_s <= seconds else None, number)
     return Result(None, number)
 
@@ -173,15 +177,16 @@ def _fuzz(suite: Suite, place: Place, seconds: float, seed: int) -> Iterator[Ses
 
 
 class Session:
-    """A process with all that it starts: they are one session, so that their CPU time is known."""
+    """A process in its own session, so that the CPU time of all its descendants can be measured."""
 
     def __init__(self, command: list[str], suite: Suite, place: Place) -> None:
         found = {**os.environ, **dict(suite.environ)}
         found.pop("PYTHONPATH", None)
-        found.pop("PYTHONDONTWRITEBYTECODE", None)  # or each run compiles all that it imports
+        # Otherwise every run would compile all of its imports again.
+        found.pop("PYTHONDONTWRITEBYTECODE", None)
         self._scratch = tempfile.TemporaryDirectory(prefix="suites-")
         self._log = pathlib.Path(self._scratch.name) / "log.txt"
-        # Without a database of its own, one run's examples would be the next one's.
+        # Use a separate example database, so that no run reuses an earlier run's examples.
         found["HYPOTHESIS_STORAGE_DIRECTORY"] = self._scratch.name
         with self._log.open("wb") as log:
             self._child = subprocess.Popen(
@@ -206,15 +211,17 @@ class Session:
         self._scratch.cleanup()
 
     def cpu_s(self) -> float:
-        """CPU seconds of the process and all its descendants so far."""
+        """Return the CPU seconds that the process and all its descendants have used so far."""
         ticks = sum(sum(_fields(pid)[11:15]) for pid in _members(self._child.pid))
         return max(ticks / os.sysconf("SC_CLK_TCK"), self._ended_cpu_s)
 
     def wait(self, cpu_s: float, wall_s: float) -> int | None:
-        """Exit code; None when it used more than this."""
+        """Wait for the process and return its exit code, or None if it exceeds either time
+        limit."""
         end_s = time.monotonic() + wall_s
         while time.monotonic() < end_s:
-            self._ended_cpu_s = self.cpu_s()  # while it is there: a zombie counts, too
+            # Read this before reaping the process, because a zombie still has its CPU times.
+            self._ended_cpu_s = self.cpu_s()
             if _is_over(self._child.pid):
                 self._ended_cpu_s = self.cpu_s()
                 return self._child.wait()
@@ -224,7 +231,7 @@ class Session:
         return None
 
     def events(self, wall_s: float) -> Iterator[tuple[str, dict[str, Any]]]:
-        """What a run says, as it comes, until it ends."""
+        """Yield the name and fields of each JSON event as it is printed, until the run ends."""
         end_s = time.monotonic() + wall_s
         with self._log.open("rb") as log:
             rest = b""
@@ -240,25 +247,28 @@ class Session:
                 time.sleep(_LOOK_S)
 
     def last_line(self) -> str:
-        """What was printed last."""
+        """Return the last line of the process's output."""
         lines = self._log.read_text(errors="replace").strip().splitlines()
         return lines[-1] if lines else ""
 
 
 def _members(session: int) -> list[int]:
-    """Processes of a session."""
+    """Return the IDs of the processes in a session."""
     pids = [int(path.name) for path in pathlib.Path("/proc").iterdir() if path.name.isdecimal()]
     return [pid for pid in pids if (fields := _fields(pid)) and fields[3] == session]
 
 
 def _is_over(pid: int) -> bool:
-    """Whether it ended, and nobody has waited for it so far."""
+    """Return whether a child process has exited, without reaping it."""
     status = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
     return status is not None
 
 
 def _fields(pid: int) -> list[int]:
-    """Numbers of a process as the kernel tells them, from its parent on; none if it is gone."""
+    """Return the numeric fields of `/proc/PID/stat`, or an empty list if the process is gone.
+
+    Index 0, the process state, is replaced with 0, so index 1 is the parent's ID.
+    """
     try:
         stat = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii", errors="replace")
     except (FileNotFoundError, ProcessLookupError):

@@ -1,1 +1,1 @@
-"""The tests of the race, one file each, the same for all sides."""
+"""The Hypothesis tests of `fuzz bench choices`, one per module. Every tool runs the same tests."""

@@ -1,4 +1,4 @@
-"""Cron expressions counted from a start: what croniter refuses, it says with its own error."""
+"""With `expand_from_start_time`, croniter rejects invalid expressions only with `CroniterError`."""
 
 import contextlib
 import datetime

@@ -1,4 +1,4 @@
-"""A door that opens after five right keys in a row."""
+"""A door that opens after five correct keys in a row must never get stuck."""
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
@@ -7,7 +7,7 @@ from fuzzfarm.reports.bench.choices.subjects.door import Door
 
 
 class Machine(RuleBasedStateMachine):
-    """Keys and buttons in any order."""
+    """A state machine that arms the alarm, presses keys and locks the door in any order."""
 
     def __init__(self) -> None:
         super().__init__()

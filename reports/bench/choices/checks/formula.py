@@ -1,4 +1,4 @@
-"""Formulas of any depth."""
+"""Simplifying a formula of any depth raises no exception."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""A chunked body, in pieces as they come: each chunk ends with a line break, or it is refused."""
+"""h11 accepts a chunked request body only if every chunk ends with CRLF."""
 
 import contextlib
 

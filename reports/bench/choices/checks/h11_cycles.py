@@ -1,4 +1,4 @@
-"""A server's connection: requests that are right are never refused, however it answers."""
+"""An h11 server connection never rejects a valid request, however the server responds."""
 
 import contextlib
 
@@ -8,7 +8,7 @@ from hypothesis.stateful import RuleBasedStateMachine, rule
 
 
 class Machine(RuleBasedStateMachine):
-    """What a server and its client can do, in any order."""
+    """A state machine that performs client and server actions in any order."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""Text with a magic word, a version and sections."""
+"""Reading a text format with a magic word, a version and sections raises only ValueError."""
 
 import contextlib
 

@@ -1,4 +1,4 @@
-"""A tree of intervals keeps its own rules, whatever is put in and taken out."""
+"""An interval tree keeps its invariants under any sequence of insertions and removals."""
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
@@ -9,7 +9,7 @@ SIZE = st.integers(1, 10)
 
 
 class Machine(RuleBasedStateMachine):
-    """Intervals come and go."""
+    """A state machine that adds and removes intervals."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""Lines of a multipart body: what is wrong with them, the parser says with its own error."""
+"""The multipart parser rejects an invalid body only with `MultipartError`."""
 
 import contextlib
 import io

@@ -1,4 +1,4 @@
-"""Four numbers, each of which must fit the one before."""
+"""No four integers open the valve. The bug needs four values that depend on each other."""
 
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,4 +1,4 @@
-"""Bytes in BER: what is wrong with them, the decoder says with its own error."""
+"""The BER decoder of pyasn1 rejects invalid bytes only with `PyAsn1Error`."""
 
 import contextlib
 

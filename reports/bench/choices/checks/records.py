@@ -1,4 +1,4 @@
-"""Bytes that are records with a sum over each."""
+"""Loading binary records with checksums raises only ValueError."""
 
 import contextlib
 

@@ -1,4 +1,4 @@
-"""Scripts of a little language, which end at the first command that makes no sense."""
+"""A script in a small stack language raises only ValueError, at its first invalid command."""
 
 import contextlib
 

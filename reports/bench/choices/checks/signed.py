@@ -1,4 +1,4 @@
-"""An order that must be signed before anything looks at it."""
+"""Accepting an order raises only ValueError. Reaching the bug requires a valid signature."""
 
 import contextlib
 

@@ -1,4 +1,4 @@
-"""Any text as SQL: formatting it raises nothing but the parser's own error."""
+"""Formatting any text with sqlparse raises only `SQLParseError`."""
 
 import contextlib
 

@@ -1,4 +1,4 @@
-"""Text as TOML that tomlkit reads as a table of one number: the standard library takes it too."""
+"""If tomlkit parses a text as `{"a": {"b": 1}}`, then `tomllib` also accepts that text."""
 
 import tomllib
 

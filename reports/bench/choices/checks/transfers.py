@@ -1,4 +1,4 @@
-"""Transfers that several rules work on, through a bundle."""
+"""Bank transfers never change the total balance. The rules share transfers through a bundle."""
 
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, invariant, rule
@@ -7,7 +7,7 @@ from fuzzfarm.reports.bench.choices.subjects.transfers import Bank, Transfer
 
 
 class Machine(RuleBasedStateMachine):
-    """Votes, commits, disputes and undoings in any order."""
+    """A state machine that votes on, commits, disputes and undoes transfers in any order."""
 
     transfers = Bundle("transfers")
 

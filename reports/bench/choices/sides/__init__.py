@@ -1,1 +1,1 @@
-"""The sides of the race: `python -m fuzzfarm.reports.bench.choices.sides.NAME SPEC` runs one."""
+"""One runner for each tool: `python -m fuzzfarm.reports.bench.choices.sides.NAME SPEC`."""

@@ -1,7 +1,7 @@
-"""Atheris through `fuzz_one_input`, as its documentation and that of Hypothesis say.
+"""Runs a case with atheris through `fuzz_one_input`, as atheris and Hypothesis document it.
 
-The instrumentation is ours, which covers the same modules as on our side: atheris' own covers
-whole top-level packages.
+It uses fuzzfarm's instrumentation so that both tools cover the same modules. The instrumentation of
+atheris would cover whole top-level packages.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fuzzfarm.reports.bench.choices import referee
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Fuzz the case until the referee exits the process."""
     import atheris
     from hypothesis import HealthCheck
 

@@ -1,6 +1,7 @@
-"""HypoFuzz, as its documentation says: it collects this very file by pytest, and finds `test_case`.
+"""Runs a case with HypoFuzz, which collects `test_case` from this file through pytest.
 
-It takes no seed. What its worker process spends from the first test case on is what counts.
+HypoFuzz accepts no random seed. The measured time is that of its worker process, from the first
+test case on.
 """
 
 from __future__ import annotations
@@ -13,11 +14,11 @@ from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.choices import referee
 
 SPEC: Final = "FUZZ_BENCH_CHOICES_SPEC"
-"""Environment variable by which its worker process finds the spec."""
+"""The environment variable that passes the spec's path to the HypoFuzz worker."""
 
 
 def main(arguments: list[str]) -> int:
-    """Run until whoever started this process ends it."""
+    """Run HypoFuzz until the parent process kills it."""
     rivals.hand_to_hypofuzz(__file__, SPEC, arguments[0])
     return 0
 

@@ -1,4 +1,4 @@
-"""Plain Hypothesis: its own engine, round after round with new seeds."""
+"""Runs a case with plain Hypothesis, in repeated rounds with a new random seed each."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.reports.bench.hypothesis_loop import ROUND
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Run the test repeatedly until the referee exits the process."""
     from hypothesis import HealthCheck, Phase, seed
 
     limits.die_with_parent()

@@ -1,4 +1,4 @@
-"""Our choices engine: the very worker of `fuzz run`, on one test."""
+"""Runs a case with the choices engine, using the same worker code as `fuzz run`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from fuzzfarm.targets.toolkit.kinds import Inputs, Machine, Subject
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Fuzz the case until the referee exits the process."""
     from hypothesis import HealthCheck
 
     limits.die_with_parent()

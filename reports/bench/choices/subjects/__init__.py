@@ -1,1 +1,1 @@
-"""Code with a deep bug each, apart from its test so that only it is instrumented."""
+"""Modules with one deep bug each. They are separate from the tests, which are not instrumented."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class Door:
-    """A wrong key begins anew; the bug: it locks again without closing."""
+    """A door whose code restarts after a wrong key. Bug: it jams if locked while open and armed."""
 
     CODE = (4, 0, 7, 1, 9)
 
@@ -15,7 +15,7 @@ class Door:
         self.stuck = False
 
     def arm(self) -> None:
-        """Switch the alarm on; the code entered so far is forgotten."""
+        """Switch the alarm on and discard the keys entered so far."""
         self.armed = True
         self.entered = 0
 
@@ -29,7 +29,7 @@ class Door:
             self.entered = 0
 
     def lock(self) -> None:
-        """Lock the door, which must not be open."""
+        """Lock the door. It gets stuck if it is both open and armed."""
         if self.open and self.armed:
             self.stuck = True
         self.open = False

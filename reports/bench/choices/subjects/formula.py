@@ -6,9 +6,9 @@ Formula = int | tuple[str, "Formula", "Formula"]
 
 
 def simplified(formula: Formula, depth: int = 0) -> Formula:
-    """The formula with what is known worked out; `depth`: products to the left of which it stands.
+    """Evaluate the constant parts of a formula. `depth` counts nested products on its left path.
 
-    KeyError, the bug: a difference in six of them.
+    Bug: a difference that is the leftmost operand of six nested products raises KeyError.
     """
     if isinstance(formula, int):
         return formula

@@ -1,10 +1,10 @@
-"""A file format of text: a magic word, a version, sections with names, one of which is broken."""
+"""A text format with a magic word, a version and named sections. The layout section has a bug."""
 
 from __future__ import annotations
 
 
 def read(text: str) -> dict[str, str]:
-    """The sections by name; ValueError for what is no such file."""
+    """Return the sections by name. Raise ValueError if the text is not in this format."""
     if not text.startswith("%DECK-"):
         raise ValueError("no magic word")
     version, _, rest = text[6:].partition("\n")

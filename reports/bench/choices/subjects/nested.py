@@ -1,10 +1,13 @@
-"""Settings that are only reached one within the other."""
+"""A bug guarded by nested conditions on four integers."""
 
 from __future__ import annotations
 
 
 def open_valve(key: int, pressure: int, turns: int, seal: int) -> None:
-    """AssertionError for the one combination of which each number depends on the one before."""
+    """Raise AssertionError if all four numbers fit.
+
+    The later numbers depend on the earlier ones.
+    """
     if key != 90_210:
         return
     if pressure - 3 * key != 17:

@@ -1,4 +1,4 @@
-"""Records of bytes with lengths and a sum over them; one kind of record is read wrongly."""
+"""Binary records with a length and a checksum. Reading index records has a bug."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 
 def checksum(data: bytes) -> int:
-    """Fletcher's sum of 16 bits."""
+    """Return the Fletcher-16 checksum of the data."""
     low = high = 0
     for byte in data:
         low = (low + byte) % 255
@@ -15,7 +15,7 @@ def checksum(data: bytes) -> int:
 
 
 def records(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """(kind, body) of each record; ValueError where the bytes are none."""
+    """Yield the kind and body of each record. Raise ValueError at an invalid record."""
     at = 0
     while at < len(data):
         if len(data) - at < 4:
@@ -33,7 +33,10 @@ def records(data: bytes) -> Iterator[tuple[int, bytes]]:
 
 
 def load(data: bytes) -> list[int]:
-    """The sizes of all records. IndexError, the bug: an index record after a long data record."""
+    """Return the size of each record.
+
+    Bug: an index record that refers to no earlier record raises IndexError.
+    """
     sizes: list[int] = []
     for kind, body in records(data):
         if kind == 7 and body:

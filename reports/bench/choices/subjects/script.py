@@ -1,10 +1,10 @@
-"""A little language: commands that work on a stack, some only after others."""
+"""A small stack language in which some commands are valid only after others."""
 
 from __future__ import annotations
 
 
 class Interpreter:
-    """Runs commands, one a call."""
+    """An interpreter that runs one command per call."""
 
     def __init__(self) -> None:
         self.stack: list[int] = []
@@ -12,7 +12,10 @@ class Interpreter:
         self.marked = False
 
     def run(self, command: str, number: int) -> None:
-        """ValueError for what cannot be done now. RuntimeError: the bug."""
+        """Run a command. Raise ValueError if it is invalid in this state.
+
+        The bug is a RuntimeError.
+        """
         if command == "push":
             self.stack.append(number)
         elif command == "loop":

@@ -1,4 +1,4 @@
-"""Orders that carry a number by which they are checked."""
+"""Orders that are validated by a numeric signature."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 
 def signature(items: Sequence[int], currency: str) -> int:
-    """What an order must be signed with."""
+    """Return the correct signature for an order."""
     total = 5381
     for item in items:
         total = (total * 33 + item) & 0xFFFFFFFF
@@ -14,7 +14,10 @@ def signature(items: Sequence[int], currency: str) -> int:
 
 
 def accept(items: Sequence[int], currency: str, signed: int) -> int:
-    """The price; ValueError for what is refused. ZeroDivisionError: the bug."""
+    """Return an order's price, or raise ValueError if it is invalid.
+
+    The bug is a ZeroDivisionError.
+    """
     if not items or signed != signature(items, currency):
         raise ValueError("not signed")
     if currency == "EUR":

@@ -15,13 +15,16 @@ class Transfer:
 
 
 class Bank:
-    """The sum of both accounts never changes; the bug: a transfer that was undone twice."""
+    """Two accounts whose total must stay constant.
+
+    Bug: undoing a transfer above 60 creates money.
+    """
 
     def __init__(self) -> None:
         self.left, self.right = 100, 0
 
     def vote(self, transfer: Transfer, who: str) -> None:
-        """Both must vote before it is ready."""
+        """Record a vote. The transfer becomes ready once both accounts have voted."""
         if transfer.state == "begun":
             transfer.votes.add(who)
             if transfer.votes == {"left", "right"}:
@@ -35,7 +38,7 @@ class Bank:
             transfer.state = "done"
 
     def dispute(self, transfer: Transfer) -> None:
-        """Hold a transfer that is done."""
+        """Put a completed transfer on hold."""
         if transfer.state == "done":
             transfer.state = "held"
 

@@ -1,4 +1,4 @@
-"""In a child: before an uncaught exception is shown, its failure is recorded for the live path."""
+"""Records an uncaught exception of a driver process as a `Failure` before Python prints it."""
 
 import json
 import os
