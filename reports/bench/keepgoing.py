@@ -44,6 +44,7 @@ class Side:
 def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
     """Fuzz the parser with fuzzfarm's supervisor and one worker."""
     log = folder / "ours.log"
+    log.touch()  # the sandbox would create a missing writable path as a folder
     found = open_target("fuzzfarm.reports.bench.planted")
     check, subject = found.target.checks["parse"], found.target.subjects["parser"]
     job = Job(

@@ -23,6 +23,14 @@ def test_going_on_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
     assert f"{ours.bugs:>3}/{BUGS}" in "\n".join(keepgoing.table([(seed, ours, usual)]))
 
 
+def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.Path) -> None:
+    """Each seed has its own log, which lies outside the folders that a worker may write to."""
+    for seed in (1, 2):
+        folder = tmp_path / str(seed)
+        folder.mkdir()
+        assert keepgoing.ours(seed, 3.0, folder).bugs > 0
+
+
 def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None:
     """Executions per CPU second are positive on both sides, and the ratio is that of them.
 

@@ -1,6 +1,7 @@
 """A parser with twelve injected bugs, for `fuzz bench keepgoing`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 TARGET = Target(
     subjects={
@@ -19,4 +20,5 @@ TARGET = Target(
             memory_mib=32,
         ),
     },
+    permissions=Permissions(write=("$PLANTED_LOG",)),
 )
