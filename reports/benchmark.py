@@ -27,7 +27,7 @@ def read(path: pathlib.Path) -> dict[str, Any]:
     except (ValueError, KeyError, TypeError):
         pass  # reported below
     raise FarmError(
-        f"{path} holds no results: name a file that `fuzz bench bugs` or `fuzz bench choices` wrote"
+        f"{path} holds no results: pass a file from `fuzz bench bugs` or `fuzz bench choices`"
     )
 
 
@@ -39,9 +39,9 @@ def markdown(record: dict[str, Any]) -> str:
 def _bugs(record: dict[str, Any]) -> Iterator[str]:
     rows = record["rows"]
     sides = list(dict.fromkeys([OURS, *(side for row in rows for side in row["sides"])]))
-    yield "# Historic bugs, found again"
+    yield "# Rediscovering historic bugs"
     yield ""
-    yield f"At most {record['seconds']:g} s for each bug and side, one worker."
+    yield f"Each tool had one worker and at most {record['seconds']:g} s for each bug."
     yield ""
     for side in sides:
         times = [time_s for row in rows if (time_s := _seconds(row, side)) is not None]
@@ -79,28 +79,30 @@ def _race(record: dict[str, Any]) -> Iterator[str]:
     """
     rows = record["rows"]
     rivals = list(dict.fromkeys(side for row in rows for side in row["against"]))
-    yield "# How soon deep bugs are found"
+    yield "# Time to find deep bugs"
     yield ""
-    yield f"Median of CPU seconds, at most {record['seconds']:g} for each run; in how many runs."
-    yield "Ahead and behind: Mann–Whitney, two-sided, p < 0.05."
+    yield "Each cell shows the median CPU time and how many of the runs found the bug."
+    yield f"A run had at most {record['seconds']:g} CPU seconds."
+    yield "fuzzfarm is ahead or behind if a two-sided Mann–Whitney test gives p < 0.05."
     yield ""
     for rival in rivals:
-        said = [row["against"][rival]["verdict"] for row in rows]
+        verdicts = [row["against"][rival]["verdict"] for row in rows]
         ratio = statistics.median(row["against"][rival]["ratio"] for row in rows)
         yield (
-            f"- {rival}: ahead of it on {said.count('ahead')} of {len(rows)}, behind on "
-            f"{said.count('behind')}; it needs at least {ratio:.1f} times as long in the median"
+            f"- {rival}: fuzzfarm is ahead on {verdicts.count('ahead')} of {len(rows)} cases "
+            f"and behind on {verdicts.count('behind')}; "
+            f"{rival} takes at least {ratio:.1f} times as long (median)"
         )
     yield ""
-    yield f"| case | package | ours | {' | '.join(rivals)} |"
+    yield f"| case | package | fuzzfarm | {' | '.join(rivals)} |"
     yield "|---|---|--:|" + "--:|" * len(rivals)
     for row in rows:
         limit_s = row["limit_s"]
         cells = [f"`{row['case']}`", row["package"] or "–", _timed(row["sides"]["ours"], limit_s)]
         for rival in rivals:
-            told = row["against"][rival]
+            comparison = row["against"][rival]
             time = _timed(row["sides"][rival], limit_s)
-            cells.append(f"{time}, {told['verdict']} (p = {told['p']:.3f})")
+            cells.append(f"{time}, {comparison['verdict']} (p = {comparison['p']:.3f})")
         yield "| " + " | ".join(cells) + " |"
 
 
@@ -109,8 +111,8 @@ def _timed(results: list[dict[str, Any]], limit_s: float) -> str:
     times = [limit_s if item["seconds"] is None else item["seconds"] for item in results]
     found = sum(item["seconds"] is not None for item in results)
     median_s = statistics.median(times)
-    told = f"> {limit_s:.0f} s" if median_s >= limit_s else f"{median_s:.2f} s"
-    return f"{told} ({found}/{len(results)})"
+    median = f"> {limit_s:.0f} s" if median_s >= limit_s else f"{median_s:.2f} s"
+    return f"{median} ({found}/{len(results)})"
 
 
 _PAGES: Final[dict[str, Callable[[dict[str, Any]], Iterator[str]]]] = {

@@ -11,7 +11,7 @@ from fuzzfarm.harness import signals
 from fuzzfarm.targets.support import descriptors
 
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
-_ROOMS: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
+_PACKAGES: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
 """The package that implements each command."""
 
 
@@ -27,7 +27,7 @@ def follow(command: str, *arguments: str) -> tuple[int, str]:
     """
     last = ""
     with _start(command, arguments) as process:
-        assert process.stdout is not None, "it was asked for"
+        assert process.stdout is not None, "stdout is a pipe"
         signals.notify(process.terminate)
         try:
             for line in process.stdout:
@@ -43,7 +43,7 @@ def _start(command: str, arguments: tuple[str, ...]) -> subprocess.Popen[str]:
     before = signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     try:
         return subprocess.Popen(
-            [sys.executable, "-P", "-c", CODE.format(_ROOMS[command]), *arguments],
+            [sys.executable, "-P", "-c", CODE.format(_PACKAGES[command]), *arguments],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
 from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
@@ -32,17 +33,17 @@ def reports() -> None:
 
 @reports.command("build")
 @click.argument("run", required=False)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option(
     "--format",
     "form",
     type=click.Choice(["markdown", "html", "json"]),
     default="markdown",
     show_default=True,
-    help="A page for people, or one JSON object for programs.",
+    help="Write the report in this format.",
 )
 @click.option("--output", type=pathlib.Path, help="Write to this file instead of stdout.")
-@click.option("--public", is_flag=True, help="HTML without what is never filed in public.")
+@click.option("--public", is_flag=True, help="Leave sensitive crashes out of the HTML report.")
 def build(
     run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:
@@ -58,7 +59,7 @@ def build(
             store, option="" if public else home_option(home), run=name, public=public
         ).whole()
     elif public:
-        raise FarmError(f"--public with --format {form}: only html can leave crashes out")
+        raise FarmError(f"--public does not work with --format {form}: use --format html")
     else:
         text = _of_run(store, read(store, run), form, home_option(home))
     data = text.encode("utf-8", "backslashreplace")
@@ -69,15 +70,25 @@ def build(
         write_atomic(output, data)
     except OSError as error:
         raise FarmError(
-            f"--output {output} cannot be written: {error.strerror}; name a file in a folder "
-            "that exists"
+            f"--output {output} cannot be written: {error.strerror}; choose a file in an "
+            "existing, writable folder"
         ) from error
 
 
 @reports.command("serve")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--port", type=click.IntRange(0, 65535), default=8377, help="Default 8377; 0: any.")
-@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=8377,
+    show_default=True,
+    help="Listen on this port. Use 0 for any free port.",
+)
+@click.option(
+    "--metrics-port",
+    type=click.IntRange(1, 65535),
+    help="Also serve Prometheus metrics on this loopback port.",
+)
 def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
     """Serve the HTML report on 127.0.0.1 until Ctrl-C. The page updates while runs are active."""
     from fuzzfarm.reports.pages import live
@@ -88,7 +99,9 @@ def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> Non
     try:
         server = live.Server(port, store, _page(store, option=home_option(home), live=True))
     except OSError as error:
-        raise FarmError(f"--port {port}: {error.strerror}; choose another, or 0") from error
+        raise FarmError(
+            f"cannot listen on --port {port}: {error.strerror}; use another port, or 0 for any"
+        ) from error
     with server:
         click.echo(f"http://127.0.0.1:{server.server_port}/")
         server.serve_forever()

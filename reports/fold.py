@@ -95,7 +95,7 @@ class Run:
 _hints: Callable[[type], dict[str, object]] = functools.cache(typing.get_type_hints)
 
 
-def fold(name: str, lines: Iterable[bytes], hear: Callable[[Said], object] = id) -> Run:
+def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] = id) -> Run:
     """Build the `Run` called `name` from the lines of its event log, and pass each event to
     `on_event`.
 
@@ -107,31 +107,31 @@ def fold(name: str, lines: Iterable[bytes], hear: Callable[[Said], object] = id)
         if not line:
             continue
         try:
-            said = _event(line)
+            entry = _event(line)
         except (ValueError, RecursionError) as error:
-            cut = "" if line.endswith(b"\n") else ", cut short"
-            run.problems.append(f"line {number} is no event{cut}: {error}")
+            cut = "" if line.endswith(b"\n") else " (truncated)"
+            run.problems.append(f"line {number} is not a valid event{cut}: {error}")
         else:
-            _hear(run, said, number)
-            hear(said)
+            _apply(run, entry, number)
+            on_event(entry)
     if number == 0:
-        run.problems.append("the journal is empty")
+        run.problems.append("the event log is empty")
     elif run.started is None:
-        run.problems.append("its beginning is missing: no RunStarted")
+        run.problems.append("the start of the event log is missing: no RunStarted event")
     if run.finished is None:
-        run.problems.append("no RunFinished: the run goes on, or it was ended from outside")
+        run.problems.append("no RunFinished event: the run is still active or was killed")
     return run
 
 
 def _event(line: bytes) -> Said:
-    said = from_json(line.decode("utf-8"))  # UnicodeDecodeError is a ValueError
-    for where, value in (("its envelope", said), (type(said.event).__name__, said.event)):
+    entry = from_json(line.decode("utf-8"))  # UnicodeDecodeError is a ValueError
+    for where, value in (("event header", entry), (type(entry.event).__name__, entry.event)):
         for field, hint in _hints(type(value)).items():
-            if value is said and field == "event":
+            if value is entry and field == "event":
                 continue
             if not _fits(getattr(value, field), hint):
                 raise ValueError(f"{where}: {field} is {getattr(value, field)!r:.80}")
-    return said
+    return entry
 
 
 def _fits(value: object, hint: object) -> bool:
@@ -145,37 +145,37 @@ def _fits(value: object, hint: object) -> bool:
     return isinstance(value, hint) if isinstance(hint, type) else False
 
 
-def _hear(run: Run, said: Said, number: int) -> None:
-    run.first_s = said.time_s if run.first_s is None else run.first_s
-    run.last_s = said.time_s
-    event: Event = said.event
+def _apply(run: Run, entry: Said, number: int) -> None:
+    run.first_s = entry.time_s if run.first_s is None else run.first_s
+    run.last_s = entry.time_s
+    event: Event = entry.event
     match event:
         case RunStarted():
             if number != 1:
-                run.problems.append(f"line {number} is a RunStarted, which only begins a run")
+                run.problems.append(f"line {number} is a RunStarted event, which must come first")
             run.started = event
             for name in event.jobs:
                 run.jobs.setdefault(name, Job(name))
         case RunFinished():
             if run.finished is not None:
-                run.problems.append(f"line {number} is a further RunFinished")
+                run.problems.append(f"line {number} is a second RunFinished event")
             run.finished = event
         case Noticed(message=message):
-            _notice(run, said.job, message)
+            _notice(run, entry.job, message)
         case AttemptBlocked(action=action, resource=resource, setting=setting):
-            _notice(run, said.job, f"{BLOCKED} {action} {resource}; {remedy(setting)}")
+            _notice(run, entry.job, f"{BLOCKED} {action} {resource}; {remedy(setting)}")
         case LeftOut(kind=kind, names=names, reason=reason):
-            _notice(run, said.job, line_of(kind, names, reason))
+            _notice(run, entry.job, line_of(kind, names, reason))
         case CrashFound():
             run.crashes[event.crash] = event
             jobs = run.crash_jobs.setdefault(event.crash, [])
-            if said.job and said.job not in jobs:
-                jobs.append(said.job)
+            if entry.job and entry.job not in jobs:
+                jobs.append(entry.job)
         case Compared() | TargetChosen():
             pass  # `fuzz gate` itself prints why it selected each target
         case _:
-            name = said.job or "(no job)"
-            _hear_job(run.jobs.setdefault(name, Job(name)), event)
+            name = entry.job or "(no job)"
+            _apply_to_job(run.jobs.setdefault(name, Job(name)), event)
 
 
 def _notice(run: Run, job: str | None, message: str) -> None:
@@ -183,7 +183,7 @@ def _notice(run: Run, job: str | None, message: str) -> None:
     run.notices[text] = run.notices.get(text, 0) + 1
 
 
-def _hear_job(job: Job, event: Event) -> None:
+def _apply_to_job(job: Job, event: Event) -> None:
     match event:
         case JobStarted(subject_version=version):
             job.starts += 1

@@ -24,7 +24,8 @@ def read(home: Home, name: str | None) -> Run:
     found = journals(home)
     if not found:
         raise FarmError(
-            f"no run in {home.root}: `fuzz run` makes one; choose another home with --home DIR"
+            f"there are no runs in {home.root}: start one with `fuzz run`, "
+            "or choose another state directory with --home DIR"
         )
     chosen = _latest(found) if name is None else _named(found, name)
     if not found[chosen].is_file():  # opening a named pipe would block
@@ -48,7 +49,7 @@ def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
     its last one. Raise OSError if the log is unreadable.
     """
     if not journal.is_file():  # opening a named pipe would block
-        raise OSError(0, "it is no file")
+        raise OSError(0, "it is not a regular file")
     with journal.open("rb") as file:
         lines = file.readlines()
     kept, reports = lines.copy(), collections.defaultdict(list)
@@ -86,6 +87,11 @@ def _named(journals: dict[str, pathlib.Path], name: str) -> str:
     if name in found or len(found) == 1:
         return name if name in found else found[0]
     if found:
-        raise FarmError(f"{name!r} could be any of {', '.join(found[:8])}; write more of it")
+        raise FarmError(
+            f"{name!r} matches several runs ({', '.join(found[:8])}): give a longer prefix"
+        )
     close = difflib.get_close_matches(name, journals, n=3, cutoff=0.0)
-    raise FarmError(f"no run {name!r}: nearest are {', '.join(close)}; without a name: the latest")
+    raise FarmError(
+        f"there is no run {name!r}: the closest names are {', '.join(close)}; "
+        "omit the name to use the latest run"
+    )

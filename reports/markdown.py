@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress
+from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.triage.markup import code, inline
 
@@ -28,7 +29,7 @@ def _lines(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterator[
     yield from _summary(run)
     if run.problems:
         yield ""
-        yield "## What is wrong with this report"
+        yield "## Missing or damaged data"
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
     yield ""
@@ -54,14 +55,15 @@ def _summary(run: Run) -> Iterator[str]:
         started = run.started
         yield f"- Command: {code(started.command)}"
         yield (
-            f"- Asked for: {', '.join(map(code, started.selections))}, "
-            f"{started.budget_s:g} s, {started.parallel} at a time, seed {started.seed}"
+            f"- Selected: {', '.join(map(code, started.selections))}; "
+            f"time budget {started.budget_s:g} s, {counted(started.parallel, 'worker')}, "
+            f"seed {started.seed}"
         )
     if run.first_s is not None:
-        yield f"- Began: {_moment(run.first_s)}"
+        yield f"- Started: {_moment(run.first_s)}"
     if run.finished is None:
-        yield f"- Ended: **not finished**; heard of for {run.wall_s:.1f} s"
-        counts = [f"{len(run.crashes)} crashes so far"]
+        yield f"- Ended: **not finished**; the last event came after {run.wall_s:.1f} s"
+        counts = [f"{len(run.crashes)} so far"]
     else:
         done = run.finished
         how = inline(done.reason)
@@ -76,11 +78,12 @@ def _summary(run: Run) -> Iterator[str]:
 
 def _jobs(run: Run) -> Iterator[str]:
     if not run.jobs:
-        yield "None was named."
+        yield "The event log lists no jobs."
         return
     yield (
-        "| job | version | share | active s | executions | per s | edges | features | corpus "
-        "| crashes | slowest s | new feature in the next hour |"
+        "| job | version | share of time | active (s) | executions | per second | edges "
+        "| features | corpus | crashes | slowest input (s) "
+        "| chance of a new feature in the next hour |"
     )
     yield "|---|---|" + "--:|" * 10
     total_s = sum(job.totals.active_s for job in run.jobs.values() if job.totals is not None)
@@ -136,19 +139,19 @@ def _remarks(job: Job) -> Iterator[str]:
     elif job.starts == 0:
         yield f"- {name} was never started"
     elif job.totals is None:
-        yield f"- {name} was started {job.starts}× and said nothing of its progress"
+        yield f"- {name} was started {job.starts}× but reported no progress"
     elif job.finished is None:
         yield f"- {name} did not finish: its numbers are the last that it reported"
     elif job.finished.silent_exemptions:
         names = ", ".join(map(inline, job.finished.silent_exemptions))
-        yield f"- {name}: declared exceptions that excused nothing: {names}"
+        yield f"- {name}: these known deviations never occurred: {names}"
     for cause, count in job.deaths.items():
-        yield f"- {name}: a worker ended by {inline(cause)}" + (f", {count}×" if count > 1 else "")
+        yield f"- {name}: a worker died from {inline(cause)}" + (f", {count}×" if count > 1 else "")
 
 
 def _crashes(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterator[str]:
     if not run.crashes:
-        yield "None."
+        yield "The run found no crashes."
     for found in sorted(run.crashes.values(), key=lambda found: (not found.new, found.crash)):
         yield from _crash(found, stored.get(found.crash), run, home_option)
 
@@ -165,11 +168,11 @@ def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> 
     if former := [old for old, new in run.renamed.items() if new == found.crash]:
         yield f"  This run reported it as {', '.join(map(code, former))}.  "
     if now is None:
-        yield "  It is no longer in this home's store, or cannot be read there.  "
+        yield "  This crash is missing from the state directory, or is unreadable.  "
     elif now.example.size_bytes != found.size_bytes or now.state != found.state:
         yield (
-            f"  Today: {now.state}, {now.example.size_bytes} bytes, "
-            f"{now.count} sightings in {len(now.runs)} runs.  "
+            f"  Current state: {now.state}, {now.example.size_bytes} bytes, "
+            f"{counted(now.count, 'occurrence')} in {counted(len(now.runs), 'run')}.  "
         )
     yield f"  {code(f'fuzz replay {found.crash}{home_option}')}"
 

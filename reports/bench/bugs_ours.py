@@ -58,22 +58,26 @@ def hunt(bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path
         *("run", bug.selection, "--seconds", f"{seconds:g}", "--jobs", "1"),
         *("--seed", str(seed), "--home", str(home.root), "--json", *pins),
     )
-    said, chatter = folder / "said", folder / "chatter"
-    with said.open("wb") as out, chatter.open("wb") as err:
+    events_file, stderr_file = folder / "events.jsonl", folder / "stderr.txt"
+    with events_file.open("wb") as out, stderr_file.open("wb") as err:
         child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=err)
         try:
-            result = _follow(child, said, home, judge, seconds + GRACE_S)
+            result = _follow(child, events_file, home, judge, seconds + GRACE_S)
         finally:
             child.kill()
             child.wait()
     if result is None:
-        lines = chatter.read_text(errors="replace").strip().splitlines() or ["it said nothing"]
+        lines = stderr_file.read_text(errors="replace").strip().splitlines() or ["no output"]
         return Result(None, 0, 0, note=lines[-1][:200])
     return result
 
 
 def _follow(
-    child: subprocess.Popen[bytes], said: pathlib.Path, home: Home, judge: Judge, limit_s: float
+    child: subprocess.Popen[bytes],
+    events_file: pathlib.Path,
+    home: Home,
+    judge: Judge,
+    limit_s: float,
 ) -> Result | None:
     """Read the run's events until it ends, and return the result, or None if no job started."""
     end_s = time.monotonic() + limit_s
@@ -82,7 +86,7 @@ def _follow(
     judged: dict[str, bytes] = {}
     while time.monotonic() < end_s:
         over = child.poll() is not None
-        lines = said.read_bytes().split(b"\n")[:-1]
+        lines = events_file.read_bytes().split(b"\n")[:-1]
         for line in lines[read:]:
             event: dict[str, Any] = json.loads(line)
             now_s = event["time_s"]

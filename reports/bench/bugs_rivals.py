@@ -30,7 +30,7 @@ MODULES = {
     "hypothesis": "fuzzfarm.reports.bench.hypothesis_loop",
     "hypofuzz": "fuzzfarm.reports.bench.hypofuzz",
 }
-BESIDE: dict[str, tuple[str, ...]] = {
+REQUIREMENTS: dict[str, tuple[str, ...]] = {
     "atheris": (),
     "hypothesis": ("hypothesis>=6.130,<7",),
     "hypofuzz": rivals.HYPOFUZZ,
@@ -60,11 +60,13 @@ def hunt(
     """Run a baseline for `seconds` of CPU time. The result's time is also in CPU seconds."""
     registry: Registry = judge.registry
     home: Home = judge.home
-    jobs = jobs_of(bug, bug.vulnerable, (*bug.pins_vulnerable, *BESIDE[rival]), registry, home)
+    jobs = jobs_of(
+        bug, bug.vulnerable, (*bug.pins_vulnerable, *REQUIREMENTS[rival]), registry, home
+    )
     if rival != "atheris":
         jobs = [job for job in jobs if job.inputs.strategy is not None]
     if not jobs:
-        return Result(None, 0, 0, note="offers no strategy")
+        return Result(None, 0, 0, note="the target has no Hypothesis strategy")
     before_s, best, crashes = 0.0, None, 0
     for number, job in enumerate(jobs):
         attempt = Attempt(job, folder / str(number))

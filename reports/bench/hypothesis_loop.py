@@ -38,7 +38,7 @@ def main(arguments: list[str]) -> int:
     spec = read(pathlib.Path(arguments[0]))
     loaded = load_job(spec, instrumented=False)
     if loaded.inputs.strategy is None:
-        print(f"{spec.job} offers no strategy", file=sys.stderr)
+        print(f"{spec.job} has no Hypothesis strategy", file=sys.stderr)
         return 2
     strategy = load(loaded.inputs.strategy)()
     check = recording(spec, loaded)
@@ -59,9 +59,9 @@ def main(arguments: list[str]) -> int:
 def recording(spec: Spec, loaded: Loaded) -> Callable[[bytes], None]:
     """Wrap the check in a function that saves failing inputs in the spec's folder and never
     raises."""
-    place = pathlib.Path(spec.folder)
+    folder = pathlib.Path(spec.folder)
     max_size_bytes, timeout_s = loaded.check.max_size_bytes, loaded.check.timeout_s
-    memory = last_input.create(place, max_size_bytes)
+    memory = last_input.create(folder, max_size_bytes)
     seen: set[str] = set()
 
     def interrupt(_number: int, _frame: object) -> None:
@@ -83,7 +83,7 @@ def recording(spec: Spec, loaded: Loaded) -> Callable[[bytes], None]:
             if name not in seen and len(seen) < 500:
                 seen.add(name)
                 digest = hashlib.sha256(data).hexdigest()
-                (place / f"failed-{digest}").write_bytes(data)
+                (folder / f"failed-{digest}").write_bytes(data)
         finally:
             signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 

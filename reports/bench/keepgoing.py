@@ -63,9 +63,9 @@ def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
     crashes: set[str] = set()
     restarts = 0
     with _environment("PLANTED_LOG", str(log)), _Times(log) as times:
-        for said in Supervisor(home, Places(home, [job], options), options, Stop()).events():
+        for entry in Supervisor(home, Places(home, [job], options), options, Stop()).events():
             times.look()
-            match said.event:
+            match entry.event:
                 case CrashFound(crash=crash, state="confirmed"):
                     crashes.add(crash)
                 case WorkerDied():
@@ -150,16 +150,16 @@ def compare(seeds: int, seconds: float, folder: pathlib.Path) -> Iterator[tuple[
     The tools run one after the other, so that they do not slow each other down.
     """
     for seed in range(1, seeds + 1):
-        place = folder / str(seed)
-        place.mkdir()
-        yield seed, ours(seed, seconds, place), usual(seed, seconds, place)
+        scratch = folder / str(seed)
+        scratch.mkdir()
+        yield seed, ours(seed, seconds, scratch), usual(seed, seconds, scratch)
 
 
 def table(rows: list[tuple[int, Side, Side]]) -> Iterator[str]:
     """Yield the lines of the results table."""
     yield (
         f"{'seed':>4}  {'ours':>6} {'last at':>8} {'restarts':>8} {'crashes':>7}  "
-        f"| {'usual':>6} {'last at':>8} {'restarts':>8}"
+        f"| {'plain':>6} {'last at':>8} {'restarts':>8}"
     )
     for seed, mine, other in rows:
         yield (

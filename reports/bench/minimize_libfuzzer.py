@@ -104,13 +104,13 @@ class Running:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(self._child.pid, signal.SIGKILL)
             self._child.wait()
-        return self._told(min(time.monotonic() - self._began_s, self._seconds), finished)
+        return self._result(min(time.monotonic() - self._began_s, self._seconds), finished)
 
     def _inputs(self) -> list[pathlib.Path]:
         """Return the inputs saved so far: one file for each step that made the input smaller."""
         return list(self._kept.glob("minimized-from-*"))
 
-    def _told(self, total_s: float, finished: bool) -> Usual:
+    def _result(self, total_s: float, finished: bool) -> Usual:
         inputs = sorted((path.stat().st_mtime, path.read_bytes()) for path in self._inputs())
         right = [shows(self._name, case) == self._name for _, case in inputs]
         before = right.index(False) if False in right else len(right)

@@ -70,13 +70,13 @@ def main(arguments: list[str]) -> int:
         job, data, folder / "scratch", options=Options(seconds=float(arguments[2]))
     )
     (folder / "result").write_bytes(result.data)
-    told = {
+    record = {
         "tests": result.executions,
         "failed": result.failed,
         "tries": result.tries,
         "complete": result.complete,
     }
-    print(json.dumps(told))
+    print(json.dumps(record))
     return 0
 
 

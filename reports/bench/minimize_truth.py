@@ -35,10 +35,10 @@ def shows(name: str, data: bytes) -> str | None:
     os.close(write_fd)
     try:
         with os.fdopen(read_fd, "rb") as pipe:
-            told = pipe.read().decode("ascii").splitlines()
+            names = pipe.read().decode("ascii").splitlines()
     finally:
         _, status = os.waitpid(pid, 0)
-    return told[-1] if told and status else None
+    return names[-1] if names and status else None
 
 
 def _execute(check: Fuzz, read: Callable[[bytes, object], object], data: bytes, fd: int) -> None:

@@ -170,10 +170,10 @@ def _same_addresses() -> Iterator[None]:
 def _readable(running: list[_Running]) -> list[_Running]:
     """Wait for output and return the sides that have some. Raise RuntimeError after `SILENCE_S`."""
     going = [side for side in running if side.rate is None]
-    said, _, _ = select.select([fd for side in going for fd in side.fds], [], [], SILENCE_S)
-    if not said:
-        raise RuntimeError(f"{going[0].case.name}: nothing heard for {SILENCE_S:g} s")
-    return [side for side in going if said and not side.fds.isdisjoint(said)]
+    ready, _, _ = select.select([fd for side in going for fd in side.fds], [], [], SILENCE_S)
+    if not ready:
+        raise RuntimeError(f"{going[0].case.name}: no output for {SILENCE_S:g} s")
+    return [side for side in going if ready and not side.fds.isdisjoint(ready)]
 
 
 class _Running:
@@ -183,7 +183,7 @@ class _Running:
         self.case = case
         self.rate: float | None = None
         self._began_s, self._began, self._rest = 0.0, 0, b""
-        self._said = b""
+        self._last_output = b""
         self._events, events = os.pipe()
         self._stats, stats = os.pipe()
         self.fds = {self._events, self._stats}
@@ -224,10 +224,10 @@ class _Running:
         if chunk is None:
             return
         if not chunk:
-            last = self._said.decode(errors="replace")
-            raise RuntimeError(f"{self.case.name}: ended before its executions were done: {last}")
+            last = self._last_output.decode(errors="replace")
+            raise RuntimeError(f"{self.case.name}: exited before finishing its executions: {last}")
         *lines, self._rest = (self._rest + chunk).split(b"\n")
-        self._said = (self._said + chunk)[-500:]
+        self._last_output = (self._last_output + chunk)[-500:]
         for line in lines:
             if b"\tINITED " in line:
                 self._began_s, self._began = now_s, _number(line)
@@ -299,7 +299,7 @@ def table(rows: list[Measured]) -> Iterator[str]:
     """Yield the lines of the results table."""
     yield (
         f"{'check':24} {'ours/s':>10} {'plain/s':>10} {'ratio':>6}  goal     mutator  "
-        "(per CPU second, without the mutator; and CPU time of one call of it)"
+        "(executions per CPU second without the custom mutator; CPU time per mutator call)"
     )
     for row in rows:
         goal = f">= {row.case.goal}" if row.case.goal else "none"

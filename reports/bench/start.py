@@ -59,11 +59,13 @@ def chosen(selection: str) -> Selected:
     """
     (item, *others) = select([selection], discover())
     if others:
-        raise FarmError(f"{selection!r} selects {1 + len(others)} checks: name one")
+        raise FarmError(f"{selection!r} selects {1 + len(others)} checks: select only one")
     if item.check.engine != "atheris":
-        raise FarmError(f"{item.name} is not a check of bytes, and plain atheris runs no other")
+        raise FarmError(f"{item.name} does not take bytes, so plain atheris cannot run it")
     if item.version is not None:
-        raise FarmError(f"{item.name}: leave the version out, plain atheris runs what is installed")
+        raise FarmError(
+            f"{item.name}: omit the version, because plain atheris uses the installed one"
+        )
     return item
 
 
@@ -121,16 +123,16 @@ def _plain_s(item: Selected, folder: pathlib.Path) -> float:
 
 def _ours_s(selection: str, home: pathlib.Path, variables: Mapping[str, str]) -> float:
     arguments = ["run", selection, "--jobs", "1", "--seconds", "60", "--home", str(home), "--json"]
-    surroundings = {**os.environ, **variables}
-    surroundings["PYTHONPATH"] = ROOT
+    environment = {**os.environ, **variables}
+    environment["PYTHONPATH"] = ROOT
     began_s = time.time()
-    with _running(fuzz(*arguments), surroundings) as child:
+    with _running(fuzz(*arguments), environment) as child:
         if child.stdout is None:
-            raise RuntimeError("a pipe was asked for")
+            raise RuntimeError("stdout is not a pipe")
         for line in child.stdout:
-            said = json.loads(line)
-            if said["event"] == "JobReady":
-                return float(said["time_s"]) - began_s
+            event = json.loads(line)
+            if event["event"] == "JobReady":
+                return float(event["time_s"]) - began_s
         _must_be(b"", selection)
         return 0.0
 
@@ -138,7 +140,7 @@ def _ours_s(selection: str, home: pathlib.Path, variables: Mapping[str, str]) ->
 def _must_be(line: bytes, selection: str) -> None:
     """Raise RuntimeError if `line` is empty, which means that the tool exited before executing."""
     if not line:
-        raise RuntimeError(f"{selection} ended before its first execution")
+        raise RuntimeError(f"{selection} exited before its first execution")
 
 
 @contextlib.contextmanager
@@ -164,8 +166,9 @@ def _running(
 def table(rows: list[Measured]) -> Iterator[str]:
     """Yield the lines of the results table."""
     yield (
-        f"{'selection':32} {'plain':>8} {'known home':>17} {'new home':>17} {'first ever':>17}  "
-        "(median wall seconds to the first execution, and times plain atheris)"
+        f"{'selection':32} {'plain':>8} {'existing state':>17} {'new state':>17} "
+        f"{'empty cache':>17}  "
+        "(median wall seconds to the first execution, and the ratio to plain atheris)"
     )
     for row in rows:
         cells = " ".join(

@@ -64,14 +64,14 @@ def _ours(seed: int, seconds: float, scratch: pathlib.Path) -> float:
     try:
         while not reports or reports[-1][0] - reports[0][0] < seconds:
             if not select.select([worker.fds[0]], [], [], SILENCE_S)[0]:
-                raise RuntimeError(f"nothing heard for {SILENCE_S:g} s")
-            for said in worker.messages():
-                if isinstance(said, Refused | Broke):
-                    raise RuntimeError(str(said))
-                if isinstance(said, Progress) and said.executions > 1:
-                    reports.append((time.monotonic(), said.executions))
+                raise RuntimeError(f"the worker sent no message for {SILENCE_S:g} s")
+            for message in worker.messages():
+                if isinstance(message, Refused | Broke):
+                    raise RuntimeError(str(message))
+                if isinstance(message, Progress) and message.executions > 1:
+                    reports.append((time.monotonic(), message.executions))
             if worker.ended() is not None:
-                raise RuntimeError(f"the worker ended: see {scratch}")
+                raise RuntimeError(f"the worker exited: see {scratch}")
     finally:
         worker.close()
     (began_s, first), (ended_s, last) = reports[0], reports[-1]
@@ -82,7 +82,7 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
     """Return boofuzz's sequences per second, as boofuzz itself reports them."""
     plain = valkeylite().networked
     if not isinstance(plain, Private):
-        raise RuntimeError("this subject has a server of its own")
+        raise RuntimeError("the subject valkeylite must start a private server")
     server = plain.also(PROTECTED)
     try:
         command = [sys.executable, "-P", "-m", "fuzzfarm.reports.bench.wire_usual"]
@@ -103,8 +103,8 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
 
 def table(measured: Measured) -> Iterator[str]:
     """Yield the lines of the results table."""
-    yield f"{'':12} {'median':>8}  rounds  (dialogs per second)"
-    for name, rates in (("our engine", measured.ours), ("boofuzz", measured.usual)):
+    yield f"{'':12} {'median':>8}  rounds  (message sequences per second)"
+    for name, rates in (("fuzzfarm", measured.ours), ("boofuzz", measured.usual)):
         single = " ".join(f"{rate:,.0f}" for rate in rates)
         yield f"{name:12} {statistics.median(rates):>8,.0f}  {single}"
-    yield f"ratio {measured.ratio:.1f}; goal: {GOAL:,.0f} dialogs per second"
+    yield f"ratio {measured.ratio:.1f}; goal: {GOAL:,.0f} message sequences per second"

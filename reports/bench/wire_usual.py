@@ -26,14 +26,14 @@ def main(arguments: Sequence[str]) -> int:
         session = boofuzz.Session(target=boofuzz.Target(connection=connection))
         build(session)
 
-        def tell() -> None:
+        def report() -> None:
             while not session.num_cases_actually_fuzzed:
                 time.sleep(0.01)
             time.sleep(seconds)
             print(session.exec_speed, file=out, flush=True)
             os._exit(0)  # boofuzz has no other way to stop
 
-        threading.Thread(target=tell, daemon=True).start()
+        threading.Thread(target=report, daemon=True).start()
         session.fuzz()
     return 1
 

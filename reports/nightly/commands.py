@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.harness.runs.request import LARGEST_SCALE
@@ -22,11 +23,24 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("nightly")
-@click.option("--job", "names", multiple=True, metavar="NAME", help="Only this one.")
-@click.option("--scale", type=float, default=1.0, show_default=True, help="Of times and sizes.")
-@click.option("--list", "listed", is_flag=True, help="Show the jobs, and run none.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--summary", type=pathlib.Path, metavar="FILE", help="Also written as Markdown.")
+@click.option(
+    "--job", "names", multiple=True, metavar="NAME", help="Run only this job. Can be repeated."
+)
+@click.option(
+    "--scale",
+    type=float,
+    default=1.0,
+    show_default=True,
+    help="Multiply time budgets and suite sizes by this factor.",
+)
+@click.option("--list", "listed", is_flag=True, help="List the jobs without running them.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option(
+    "--summary",
+    type=pathlib.Path,
+    metavar="FILE",
+    help="Also write the results to FILE as Markdown.",
+)
 @no_sandbox
 def nightly(
     names: tuple[str, ...],
@@ -50,12 +64,12 @@ def nightly(
         signals.hold()
     except KeyboardInterrupt:
         signals.hold()
-        click.echo("interrupted before any job began")
+        click.echo("interrupted before any job started")
         return signals.INTERRUPTED
     if listed:
         click.echo("\n".join(_line(job) for job in jobs))
         if total < math.inf:
-            click.echo(f"{total:g} min in all: hunts share what suites leave")
+            click.echo(f"{total:g} min in total: fuzzing jobs share the time left after the suites")
         return 0
     results = play(jobs, open_home(home or default_root()), scale, total)
     if summary is not None:
@@ -66,8 +80,16 @@ def nightly(
 
 
 @click.command("matrix")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, as a matrix of CI has it.")
-@click.option("--scale", type=float, default=1.0, show_default=True, help="Of the times.")
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print the jobs as a JSON matrix for GitHub Actions."
+)
+@click.option(
+    "--scale",
+    type=float,
+    default=1.0,
+    show_default=True,
+    help="Multiply the time budgets by this factor.",
+)
 def matrix(as_json: bool, scale: float) -> None:
     """List the nightly jobs, so that a CI system can run each on its own machine."""
     jobs = plan(discover(), settings(), scale)
@@ -91,11 +113,11 @@ def _named(jobs: Sequence[Job], names: Sequence[str]) -> list[Job]:
     known = {job.name: job for job in jobs}
     for name in names:
         if name not in known:
-            raise FarmError(f"--job {name}: there is none; there are {', '.join(known)}")
+            raise FarmError(f"--job {name}: there is no such job; choose from {', '.join(known)}")
     return [known[name] for name in names] if names else list(jobs)
 
 
 def _line(job: Job) -> str:
-    time = "until it ends" if job.minutes is None else f"{job.minutes:g} min"
+    time = "to completion" if job.minutes is None else f"{job.minutes:g} min"
     needs = f"  needs {', '.join(job.needs)}" if job.needs else ""
     return f"{job.name:24} {time:14} {job.text}{needs}"

@@ -76,32 +76,32 @@ def settings(start: pathlib.Path | None = None) -> Settings:
         return Settings()
     file, table = project
     where = f"{file}: [{TABLE}]"
-    asked = read(Settings, table.get("nightly", {}), where)
+    config = read(Settings, table.get("nightly", {}), where)
     for key in ("minutes", "total_minutes"):
-        if getattr(asked, key) <= 0:
-            raise FarmError(f"{where}: {key} = {getattr(asked, key):g}: give a number above 0")
-    return asked
+        if getattr(config, key) <= 0:
+            raise FarmError(f"{where}: {key} = {getattr(config, key):g}: give a number above 0")
+    return config
 
 
-def plan(registry: Registry, asked: Settings, scale: float = 1.0) -> list[Job]:
+def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     """Return the nightly jobs, with their time budgets multiplied by `scale`.
 
     Each target gets one job for all its fuzzing checks and one job for each suite. If the settings
     have no `select`, one more job runs the project's Hypothesis tests.
     """
-    texts = asked.select or own_targets(registry)
-    tests = () if asked.select else own_tests()
+    texts = config.select or own_targets(registry)
+    tests = () if config.select else own_tests()
     if not texts and not tests:
         raise FarmError(
-            "a night has nothing to run: this project has neither targets nor Hypothesis tests; "
-            f'write [{TABLE}] and select = ["resp"], or a target: fuzz new NAME'
+            "there are no nightly jobs, because this project has no targets or Hypothesis tests:  "
+            f'create a target with `fuzz new NAME`, or set select = ["resp"] in [{TABLE}]'
         )
     jobs: dict[str, Job] = {}
     for text in texts:
-        for job in _of_text(text, registry, asked.minutes * scale):
+        for job in _of_text(text, registry, config.minutes * scale):
             jobs.setdefault(job.name, job)
     if tests:
-        jobs.setdefault("tests", Job("tests", tests, asked.minutes * scale))
+        jobs.setdefault("tests", Job("tests", tests, config.minutes * scale))
     return list(jobs.values())
 
 
@@ -114,15 +114,15 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
     for item in select([text], registry, suites=True):
         of_targets.setdefault(item.found.name, []).append(item)
     for target, items in of_targets.items():
-        hunted = [item for item in items if not item.check.needs_full_name]
-        if hunted:
-            mine = text.replace(pattern.target, target, 1)
-            yield Job(_named(mine), (mine,), minutes, _needs(hunted))
+        fuzzed = [item for item in items if not item.check.needs_full_name]
+        if fuzzed:
+            selection = text.replace(pattern.target, target, 1)
+            yield Job(_named(selection), (selection,), minutes, _needs(fuzzed))
         for item in items:
             if item.check.needs_full_name:
-                told = tuple(item.check.goals().items())
-                mine = item.name if pattern.subject else f"{target}:{item.check_name}"
-                yield Job(_named(mine), (mine,), None, _needs([item]), told)
+                goals = tuple(item.check.goals().items())
+                selection = item.name if pattern.subject else f"{target}:{item.check_name}"
+                yield Job(_named(selection), (selection,), None, _needs([item]), goals)
 
 
 def _needs(items: Sequence[Selected]) -> tuple[str, ...]:

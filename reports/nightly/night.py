@@ -31,17 +31,19 @@ def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) ->
     """
     end_s = time.monotonic() + total_minutes * 60
     ordered = sorted(jobs, key=lambda job: job.minutes is not None)
-    played: list[tuple[Job, Run | str]] = []
+    finished: list[tuple[Job, Run | str]] = []
     for done, job in enumerate(ordered):
         left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
         timed = shared(job, left)
-        played.append((timed, INTERRUPTED if signals.received() else _played(timed, home, scale)))
+        finished.append(
+            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, scale))
+        )
     # Crashes from the first jobs may have been merged while the later jobs ran.
-    found = any(isinstance(run, Run) and run.crashes for _, run in played)
+    found = any(isinstance(run, Run) and run.crashes for _, run in finished)
     aliases = Aliases(one for one in (crashes(home) if found else ()) if isinstance(one, Crash))
     return [
         result(job, aliases.follow(run)) if isinstance(run, Run) else Result(job, MISSING, run)
-        for job, run in played
+        for job, run in finished
     ]
 
 
@@ -54,7 +56,7 @@ def shared(job: Job, left_minutes: float) -> Job:
     return dataclasses.replace(job, minutes=minutes)
 
 
-def _played(job: Job, home: Home, scale: float) -> Run | str:
+def _run_job(job: Job, home: Home, scale: float) -> Run | str:
     """Run a job, and return its `Run`, or an error message if it wrote no event log."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()

@@ -41,9 +41,9 @@ class Result:
 def result(job: Job, run: Run | None) -> Result:
     """Return the result of a job. `run` is None if the job left no event log."""
     if run is None:
-        return Result(job, MISSING, "it did not report")
+        return Result(job, MISSING, "the job reported no results")
     if run.finished is None:
-        return Result(job, MISSING, "it was ended from outside", run.wall_s, tuple(_rows(job, run)))
+        return Result(job, MISSING, "the job was killed", run.wall_s, tuple(_rows(job, run)))
     ended = run.finished
     rows = tuple(_rows(job, run))
     crashes = (*ended.new_crashes, *ended.regressed_crashes)
@@ -63,12 +63,12 @@ def _rows(job: Job, run: Run) -> Iterator[Row]:
     tests = [test for item in run.jobs.values() for test in item.tests.values()]
     for test in tests:
         failing = "fails" if test.failures else ""
-        threshold = thresholds.get(test.test, "it never fails")
+        threshold = thresholds.get(test.test, "no failures")
         yield Row(test.test, threshold, test.note or failing or counted(test.executions, "case"))
     if job.minutes is None or run.finished is None:  # a suite has only the rows of its scenarios
         return
     executions = sum(item.totals.executions for item in run.jobs.values() if item.totals)
     new = len(run.finished.new_crashes) + len(run.finished.regressed_crashes)
     known = len(run.finished.known_crashes)
-    told = f"{counted(new, 'new crash', 'es')}, {known} known, {executions:,} executions"
-    yield Row(job.text, "no new crash", told)
+    measured = f"{counted(new, 'new crash', 'es')}, {known} known, {executions:,} executions"
+    yield Row(job.text, "no new crash", measured)

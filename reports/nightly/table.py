@@ -11,7 +11,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.triage.markup import code, inline
 from fuzzfarm.triage.text import safe
 
-HEAD = ("job", "result", "time", "what", "threshold", "measured")
+HEAD = ("job", "result", "time", "test", "threshold", "measured")
 
 
 def text(results: Sequence[Result]) -> str:
@@ -50,11 +50,11 @@ def total(results: Sequence[Result]) -> str:
     unmeasured = sum(one.state == NOT_MEASURED for one in results)
     missing = sum(one.state not in (PASSED, FAILED, NOT_MEASURED) for one in results)
     passed = len(results) - failed - unmeasured - missing
-    told = [f"{passed} of {counted(len(results), 'job')} passed"]
-    told += [f"{failed} failed"] if failed else []
-    told += [f"{unmeasured} not measured"] if unmeasured else []
-    told += [f"{missing} did not run"] if missing else []
-    return ", ".join(told)
+    parts = [f"{passed} of {counted(len(results), 'job')} passed"]
+    parts += [f"{failed} failed"] if failed else []
+    parts += [f"{unmeasured} not measured"] if unmeasured else []
+    parts += [f"{missing} did not run"] if missing else []
+    return ", ".join(parts)
 
 
 def _rows(results: Sequence[Result]) -> Iterator[tuple[str, ...]]:

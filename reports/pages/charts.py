@@ -19,19 +19,19 @@ _PLAIN: Final[dict[str, Any]] = {
     **{"js": [], "css": [], "show_legend": False, "truncate_label": -1},
     **{"width": 360, "height": 190, "margin": 6, "margin_right": 16},
 }
-_UNSEEN: Final = re.compile(r"<(desc|title)\b.*?</\1>|(?<=\.\d)\d+(?=[^<>]*>)")
+_INVISIBLE: Final = re.compile(r"<(desc|title)\b.*?</\1>|(?<=\.\d)\d+(?=[^<>]*>)")
 """Matches elements that only pygal's scripts use, and coordinate digits too fine to be visible."""
 
 
 def short(number: float) -> str:
     """Format a number compactly, such as `1.2M`."""
-    for size, letter in ((1e9, "G"), (1e6, "M"), (1e3, "k")):
+    for size, suffix in ((1e9, "G"), (1e6, "M"), (1e3, "k")):
         if number >= size:
-            return f"{number / size:.3g}{letter}"
+            return f"{number / size:.3g}{suffix}"
     return f"{number:.3g}"
 
 
-def curves(lines: Sequence[Points], marks: Points, told: str, *, by_powers: bool) -> Markup:
+def curves(lines: Sequence[Points], marks: Points, alt_text: str, *, by_powers: bool) -> Markup:
     """Draw a line chart that starts at the origin, with circles at `marks`.
 
     `alt_text` is for screen readers. `by_powers` makes the x axis logarithmic.
@@ -46,10 +46,10 @@ def curves(lines: Sequence[Points], marks: Points, told: str, *, by_powers: bool
     for line in lines:
         chart.add("", [(0, 0), *line])
     chart.add("", [*marks], stroke=False, show_dots=True, dots_size=3.5)
-    return _drawn(chart, told)
+    return _drawn(chart, alt_text)
 
 
-def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], told: str) -> Markup:
+def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], alt_text: str) -> Markup:
     """Draw a stacked bar chart of `parts` with one bar per label. At most six labels are shown."""
     ys = _ticks(max(map(sum, zip(*parts.values(), strict=True))))
     chart = pygal.StackedBar(**_PLAIN, range=(0, ys[-1]["value"]), y_labels=ys)
@@ -57,7 +57,7 @@ def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], told: str
     chart.x_labels = ["" if (len(labels) - 1 - at) % every else it for at, it in enumerate(labels)]
     for name, values in parts.items():
         chart.add(name, [value or None for value in values])
-    return _drawn(chart, told)
+    return _drawn(chart, alt_text)
 
 
 def _ticks(most: float) -> list[dict[str, Any]]:
@@ -68,7 +68,7 @@ def _ticks(most: float) -> list[dict[str, Any]]:
     return [{"value": it, "label": short(it)} for it in range(0, math.ceil(most) + step, step)]
 
 
-def _drawn(chart: Any, told: str) -> Markup:
-    drawing = _UNSEEN.sub("", chart.render(is_unicode=True).partition("</defs>")[2])
+def _drawn(chart: Any, alt_text: str) -> Markup:
+    drawing = _INVISIBLE.sub("", chart.render(is_unicode=True).partition("</defs>")[2])
     head = Markup('<svg viewBox="0 0 {width} {height}" role="img" aria-label="{0}">')
-    return head.format(told, **_PLAIN) + Markup(drawing)
+    return head.format(alt_text, **_PLAIN) + Markup(drawing)

@@ -36,25 +36,23 @@ class Facts:
     def __init__(self, home: Home) -> None:
         self.home = home
         self.problems: dict[pathlib.Path, list[str]] = {}
-        self._kept: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
+        self._cache: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
 
     def crashes(self) -> list[Crash]:
         """Return all readable crashes."""
         found: dict[str, Crash] = {}
-        told = self.problems[self.home.crashes] = []
+        problems = self.problems[self.home.crashes] = []
         try:
-            places = sorted(
-                it for it in self.home.crashes.iterdir() if it.name.startswith("crash-")
-            )
+            paths = sorted(it for it in self.home.crashes.iterdir() if it.name.startswith("crash-"))
         except OSError as error:
-            told.append(f"the folder crashes cannot be read: {error.strerror}")
+            problems.append(f"the crashes folder cannot be read: {error.strerror}")
             return []
-        for place in places:
-            one = self._cached(place, folder.read)
+        for path in paths:
+            one = self._cached(path, folder.read)
             if isinstance(one, Crash):
                 found[one.id] = merge(found[one.id], one) if one.id in found else one
             elif one is not None:
-                told.append(f"{one.id} cannot be read: {one.reason}")
+                problems.append(f"{one.id} cannot be read: {one.reason}")
         return [*found.values()]
 
     def runs(self) -> list[Run]:
@@ -76,9 +74,9 @@ class Facts:
 
     def _cached(self, path: pathlib.Path, read: Callable[[pathlib.Path], T]) -> T:
         now = stamp(path)
-        if now is None or self._kept.get((path, read), (None,))[0] != now:
-            self._kept[path, read] = now, read(path)
-        return cast(T, self._kept[path, read][1])
+        if now is None or self._cache.get((path, read), (None,))[0] != now:
+            self._cache[path, read] = now, read(path)
+        return cast(T, self._cache[path, read][1])
 
 
 def stamp(path: pathlib.Path) -> tuple[int, int] | None:
@@ -90,12 +88,12 @@ def stamp(path: pathlib.Path) -> tuple[int, int] | None:
     return status.st_mtime_ns, status.st_size
 
 
-def folded(path: pathlib.Path, points: int, hear: Callable[[Said], object] = id) -> Run:
+def folded(path: pathlib.Path, points: int, on_event: Callable[[Said], object] = id) -> Run:
     """Read a run from its event log, with at most `points` progress events per job."""
     try:
-        return fold(path.parent.name, thinned(path, points), hear)
+        return fold(path.parent.name, thinned(path, points), on_event)
     except OSError as error:
-        return Run(path.parent.name, problems=[f"it cannot be read: {error.strerror}"])
+        return Run(path.parent.name, problems=[f"the event log cannot be read: {error.strerror}"])
 
 
 def _brief(path: pathlib.Path) -> Run:
@@ -105,12 +103,12 @@ def _brief(path: pathlib.Path) -> Run:
 def _curves(path: pathlib.Path) -> dict[str, Curve]:
     found = collections.defaultdict[str, Curve](Curve)
 
-    def hear(said: Said) -> None:
-        curve = found[said.job or ""]
-        if isinstance(said.event, Progress | JobFinished):
-            curve.points.append(said.event)
-        elif isinstance(said.event, CrashFound):
+    def on_event(entry: Said) -> None:
+        curve = found[entry.job or ""]
+        if isinstance(entry.event, Progress | JobFinished):
+            curve.points.append(entry.event)
+        elif isinstance(entry.event, CrashFound):
             curve.finds.add(len(curve.points))
 
-    folded(path, POINTS, hear)
+    folded(path, POINTS, on_event)
     return found

@@ -88,7 +88,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         with contextlib.suppress(ConnectionError):
             # Check the Host header to prevent DNS rebinding attacks from other sites.
             if self.headers.get("Host", "").partition(":")[0] not in _OWN:
-                self.send_error(403, "ask for 127.0.0.1 or localhost")
+                self.send_error(403, "use 127.0.0.1 or localhost as the host name")
             elif self.path == "/events":
                 self._events()
             elif self.path.partition("?")[0] == "/":
@@ -110,11 +110,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def _events(self) -> None:
         self._begin("text/event-stream")
-        told: dict[str, object] = {}
+        sent: dict[str, object] = {}
         while self.server.fileno() >= 0:
-            news = {name: it for name, it in self.server.parts().items() if told.get(name) != it}
+            changes = {name: it for name, it in self.server.parts().items() if sent.get(name) != it}
             # Without changes, send a comment, so that the write fails once the client has
             # disconnected.
-            self.wfile.write(f"data: {json.dumps(news)}\n\n".encode() if news else b":\n\n")
-            told |= news
+            self.wfile.write(f"data: {json.dumps(changes)}\n\n".encode() if changes else b":\n\n")
+            sent |= changes
             time.sleep(LOOK_S)

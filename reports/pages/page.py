@@ -106,8 +106,8 @@ class Page:
             "states": URGENCY,
             "step": FIRST_ROWS,
         }
-        room = MOST_BYTES - len(_rendered("page.html", **parts, packed={}).encode())
-        return _rendered("page.html", **parts, packed=self.packed(room))
+        free_bytes = MOST_BYTES - len(_rendered("page.html", **parts, packed={}).encode())
+        return _rendered("page.html", **parts, packed=self.packed(free_bytes))
 
     def read_bugs(self) -> None:
         """Reload the crashes and sort them by urgency."""
@@ -127,11 +127,11 @@ class Page:
         self._bugs.sort(key=lambda bug: (bug.rank, -bug.crash.first_s, bug.crash.id))
         self._drawn = {bug: self._drawn.get(bug) or self._draw(bug) for bug in self._bugs}
 
-    def packed(self, room_bytes: int = MOST_BYTES) -> dict[str, object]:
+    def packed(self, max_bytes: int = MOST_BYTES) -> dict[str, object]:
         """Return the compressed rows and details of as many bugs as fit, and the total bug
         count."""
-        rows = _packed([row for row, _ in self._drawn.values()], room_bytes * 2 // 3)
-        folds = _packed([fold for _, fold in self._drawn.values()], room_bytes - len(rows))
+        rows = _packed([row for row, _ in self._drawn.values()], max_bytes * 2 // 3)
+        folds = _packed([fold for _, fold in self._drawn.values()], max_bytes - len(rows))
         return {"rows": rows, "folds": folds, "count": len(self._bugs)}
 
     def runs(self) -> Markup:
@@ -202,10 +202,10 @@ def _rendered(name: str, **parts: object) -> Markup:
     return Markup(without_commands(_TEMPLATES.get_template(name).render(parts), "&#{};"))
 
 
-def _packed(items: Sequence[object], room_bytes: int) -> str:
+def _packed(items: Sequence[object], max_bytes: int) -> str:
     """Return as many leading items as fit in the size limit, as compressed JSON in base64."""
     while True:
         text = base64.b64encode(zlib.compress(json.dumps(items).encode())).decode()
-        if len(text) <= room_bytes or not items:
+        if len(text) <= max_bytes or not items:
             return text
-        items = items[: max(int(0.97 * len(items) * room_bytes / len(text)), 0)]
+        items = items[: max(int(0.97 * len(items) * max_bytes / len(text)), 0)]

@@ -22,9 +22,9 @@ COLOURS: Final = 8
 """Maximum number of lines in a target's charts. The jobs that ran longest are drawn."""
 MOST_DAYS: Final = 60
 _AXES: Final = {
-    "Branches reached, by seconds of work": ("active_s", "edges"),
-    "Discoveries, by executions": ("executions", "features"),
-    "Inputs in the corpus, by seconds of work": ("active_s", "corpus"),
+    "Branches covered, by seconds of fuzzing": ("active_s", "edges"),
+    "Coverage features, by executions": ("executions", "features"),
+    "Inputs in the corpus, by seconds of fuzzing": ("active_s", "corpus"),
 }
 
 
@@ -68,8 +68,8 @@ def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]
         pairs = zip(lines, curves, strict=True)
         marks = [line[at] for line, curve in pairs for at in sorted(curve.finds) if at < len(line)]
         if any(height for line in lines for _, height in line):
-            told = f"{caption}; the table has the last values"
-            yield caption, charts.curves(lines, marks, told, by_powers="executions" in fields)
+            alt_text = f"{caption}; the table shows the final values"
+            yield caption, charts.curves(lines, marks, alt_text, by_powers="executions" in fields)
 
 
 def suites(
@@ -79,8 +79,8 @@ def suites(
     for one in jobs:
         target, _, check = one.job.name.partition("@")[0].partition(":")
         found = registry.found.get(target)
-        told = getattr(found and found.target.checks.get(check), "thresholds", {})
-        yield from ((one, it, told.get(it.test, "it never fails")) for it in one.job.tests.values())
+        goals = getattr(found and found.target.checks.get(check), "thresholds", {})
+        yield from ((one, it, goals.get(it.test, "no failures")) for it in one.job.tests.values())
 
 
 @dataclasses.dataclass(slots=True)
@@ -106,11 +106,11 @@ def days(runs: Sequence[Run], crashes: Sequence[Crash]) -> dict[str, Day]:
             if end := run.finished:
                 day.back.update(ids[it] for it in end.regressed_crashes if it in ids)
                 day.fixed.update(ids[it] for it in end.fixed_crashes if it in ids)
-    told = {("fixed", it) for day in found.values() for it in day.fixed}
-    told |= {("regressed", it) for day in found.values() for it in day.back}
+    in_runs = {("fixed", it) for day in found.values() for it in day.fixed}
+    in_runs |= {("regressed", it) for day in found.values() for it in day.back}
     for crash in crashes:
         found[moment(crash.first_s)[:10]].new.add(crash.id)
-        if (state := crash.state) in ("fixed", "regressed") and (state, crash.id) not in told:
+        if (state := crash.state) in ("fixed", "regressed") and (state, crash.id) not in in_runs:
             # The state was changed by `triage verify` rather than by a run.
             day = found[moment(max(it.time_s for it in crash.trials.values()))[:10]]
             (day.fixed if state == "fixed" else day.back).add(crash.id)
@@ -124,4 +124,4 @@ def history(found: dict[str, Day]) -> Iterator[tuple[str, Markup]]:
     work = {"executions": [day.executions for day in each]}
     for caption, parts in (("Bugs, by day", changes), ("Executions, by day", work)):
         if any(map(any, parts.values())):
-            yield caption, charts.columns(labels, parts, f"{caption}; the table has the values")
+            yield caption, charts.columns(labels, parts, f"{caption}; the table shows the values")

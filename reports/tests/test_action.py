@@ -119,7 +119,7 @@ def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
     ]
     page = max(hub.folder.glob("artifacts/*/fuzzfarm-all/reports/index.html")).read_text()
     assert "4 runs" in page
-    assert "<dt>Back again</dt><dd>1</dd>" in page
+    assert "<dt>Regressed</dt><dd>1</dd>" in page
 
 
 @pytest.mark.nightly
@@ -206,7 +206,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     for name in ("lemon", "lemon-stress", "release-build", "release-windows", "release-apps"):
         assert "FAILED" in rows[name]
     assert "DID NOT RUN" in rows["path-policy"]
-    assert "it did not report" in rows["path-policy"]
+    assert "the job reported no results" in rows["path-policy"]
     assert "no data" in rows["release-audit"]
     beginnings = [
         *("RuntimeError", "lemon: too slow", "release: `false` ends with 0"),

@@ -102,4 +102,4 @@ def test_an_id_of_an_earlier_fingerprint_is_followed(home, build):
 def test_a_crash_that_is_gone_is_not_taken_for_another(home, build):
     crash = homes.crash(home, 0)
     log(home, new=(crash, dataclasses.replace(crash, id="crash-0123456789ab")))
-    assert build("markdown").count("no longer in this home") == 1
+    assert build("markdown").count("missing from the state directory") == 1

@@ -64,8 +64,8 @@ def test_the_usual_starts_can_be_measured() -> None:
     ("selection", "said"),
     [
         ("resp", "'resp' selects "),
-        ("scheduler:parse", "is not a check of bytes"),
-        ("resp:parse@redis-py==5.0.0", "leave the version out"),
+        ("scheduler:parse", "does not take bytes"),
+        ("resp:parse@redis-py==5.0.0", "omit the version"),
         ("sql:total@sqlglot-parse", "sqlglot-parse"),
     ],
 )

@@ -58,7 +58,7 @@ def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.
     case = planted_named("gossip+part-is-all")
     result = race.run(case, PLAIN, Spec(case.name, 1, 30.0, str(tmp_path)), tmp_path)
     assert result.seconds is not None, result
-    with pytest.raises(FarmError, match="there is no such fault"):
+    with pytest.raises(FarmError, match="there is no such injected bug"):
         planted_named("gossip+none")
 
 
@@ -97,7 +97,7 @@ def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
     path = tmp_path / case.plant.file
     path.parent.mkdir()
     path.write_text(2 * case.plant.old, encoding="utf-8")
-    with pytest.raises(ValueError, match="is not once in"):
+    with pytest.raises(ValueError, match="does not occur exactly once in"):
         replace(case.plant, tmp_path)
 
 
@@ -190,7 +190,7 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
         "atheris": (Result(None, 0), Result(None, 0)),
     }
     (said,) = verdicts.speeds([Row("case", "", 8.0, sides)])
-    assert said.startswith("hypothesis: ours runs 1.60 times as many test cases per CPU second")
+    assert said.startswith("hypothesis: fuzzfarm runs 1.60 times as many test cases per CPU second")
 
 
 @pytest.mark.parametrize(
@@ -215,7 +215,7 @@ def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Pat
 def test_names_that_mean_nothing_are_refused() -> None:
     """With what there is."""
     for arguments, said in (
-        (["--only", "nothing"], "names no case"),
+        (["--only", "nothing"], "matches no case"),
         (["--against", "afl"], "choose from hypothesis"),
         (["--seconds", "0"], "at least"),
     ):

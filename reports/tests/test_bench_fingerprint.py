@@ -199,7 +199,7 @@ def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.P
     assert any(keys[fingerprint.LIVE])
     lines = list(fingerprint.table(sightings, keys))
     assert len(lines) == 2 + len(keys)
-    assert lines[0].startswith(f"{len(sightings)} sightings of 3 bugs in 1 packages")
+    assert lines[0].startswith(f"{len(sightings)} crashes from 3 bugs in 1 packages")
 
 
 def test_the_same_seed_draws_the_same_set() -> None:

@@ -93,8 +93,8 @@ def test_a_row_is_good_only_with_the_same_bug_and_no_larger() -> None:
     assert not dataclasses.replace(right, runs=(right.ours, again)).good
     lines = list(table([right, _row("guard", b"T\0\0\0", b"safe=1|T\0\0\0")]))
     assert lines[1].endswith("20.0 s    40")
-    assert lines[2].endswith("never   >120  <- slipped")
-    assert lines[-1].endswith("ours slipped in 1, was larger or not stable in: guard")
+    assert lines[2].endswith("never   >120  <- slipped to another bug")
+    assert lines[-1].endswith("fuzzfarm slipped in 1; cases in which fuzzfarm missed a goal: guard")
 
 
 @pytest.mark.parametrize(

@@ -73,14 +73,14 @@ def test_pytest_is_run_again_until_it_fails(tmp_path: pathlib.Path) -> None:
     (tmp_path / "test_it.py").write_text("def test_it(): pass\n", encoding="utf-8")
     none: Result = race.pytest(suite, place(tmp_path), 20.0, 1)
     assert none.seconds is None
-    assert "pytest ended with 5" in none.note
+    assert "pytest exited with 5" in none.note
 
 
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["--only", "nosuch"], "there are: hpack_septet"),
-        (["--seconds", "1"], "at least --seconds 5"),
+        (["--only", "nosuch"], "choose from hpack_septet"),
+        (["--seconds", "1"], "--seconds must be at least 5"),
     ],
 )
 def test_bad_options_are_named(arguments: list[str], said: str) -> None:
@@ -121,6 +121,6 @@ def test_a_change_is_found_by_the_package_s_own_tests(tmp_path: pathlib.Path) ->
         command, [*arguments, "--home", str(tmp_path / "home"), "--output", str(output)]
     )
     assert done.exception is None or isinstance(done.exception, SystemExit), done.exception
-    assert f"{HPACK.package}, unchanged: 9 tests, 9 of them had turns" in done.output
+    assert f"{HPACK.package}, unchanged: 9 tests, 9 of them ran" in done.output
     (row,) = json.loads(output.read_text(encoding="utf-8"))["rows"]
     assert row["sides"]["ours"][0]["seconds"] is not None

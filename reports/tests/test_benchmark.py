@@ -79,4 +79,5 @@ def test_a_race_of_engines_becomes_a_page(tmp_path: pathlib.Path) -> None:
     path.write_text(json.dumps(record), encoding="utf-8")
     lines = benchmark.markdown(benchmark.read(path)).splitlines()
     assert "| `door` | – | 2.00 s (3/3) | > 9 s (1/3), ahead (p = 0.040) |" in lines
-    assert any("hypothesis: ahead of it on 1 of 1, behind on 0" in line for line in lines)
+    verdict = "hypothesis: fuzzfarm is ahead on 1 of 1 cases and behind on 0"
+    assert any(verdict in line for line in lines)

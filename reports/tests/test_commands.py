@@ -42,8 +42,8 @@ def test_the_latest_run_is_meant(home: Home, capsys: pytest.CaptureFixture[str])
     assert ran(capsys, "build", "z")[1].startswith("# Run zeta\n")
     code, out, err = ran(capsys, "build", "alpha")
     assert (code, out) == (2, "")
-    assert "could be any of alpha-1, alpha-2" in err
-    assert "nearest are" in ran(capsys, "build", "omega")[2]
+    assert "matches several runs (alpha-1, alpha-2)" in err
+    assert "the closest names are" in ran(capsys, "build", "omega")[2]
 
 
 def test_json_and_files(home: Home, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -69,8 +69,8 @@ def test_damage_is_in_the_report(home: Home, capsys: pytest.CaptureFixture[str])
     (home.crashes / "crash-0123456789ab").mkdir()
     code, out, err = ran(capsys, "build")
     assert (code, err) == (0, "")
-    assert "line 1 is no event" in out
-    assert "line 2 is no event, cut short" in out
+    assert "line 1 is not a valid event" in out
+    assert "line 2 is not a valid event (truncated)" in out
     assert "crash-0123456789ab" in out
 
 
@@ -78,7 +78,7 @@ def test_without_a_run_it_says_what_to_do(home: Home, capsys: pytest.CaptureFixt
     """A mistake of the user: one line, exit 2; nothing is made."""
     code, _, err = ran(capsys, "build")
     assert code == 2
-    assert "`fuzz run` makes one" in err
+    assert "start one with `fuzz run`" in err
     assert err.count("\n") == 1
     nowhere = home.root / "nowhere"
     assert ran(capsys, "build", "--home", str(nowhere))[0] == 2

@@ -101,32 +101,32 @@ def test_a_whole_run() -> None:
     for part in (
         "# Run r",
         "- Command: `fuzz run resp sql --seconds 60`",
-        "`resp`, `sql`, 60 s, 2 at a time, seed 7",
-        "- Began: 2023-11-14 22:13:20 UTC",
+        "`resp`, `sql`; time budget 60 s, 2 workers, seed 7",
+        "- Started: 2023-11-14 22:13:20 UTC",
         "- Ended: budget, after 60.2 s, exit code 1",
         "- Crashes: 1 new, 0 known, 0 flaky",
         f"| `{A}` | 8.1.0 | 67% | 20.0 | 123,456 | 6,173 | 12 | 34 | 5 | 1 | 0.500 | 1.2 % |",
-        f"- `{A}`: a worker ended by SIGSEGV, 2×",
+        f"- `{A}`: a worker died from SIGSEGV, 2×",
         f"- `{B}` did not finish: its numbers are the last that it reported",
         f"- `{C}` could not run: sqlparse is not installed",
         f"`fuzz replay {CRASH.id}`",
         "said \\*twice\\* (2 times)",
-        "Today: new, 4 bytes, 7 sightings in 1 runs.",
+        "Current state: new, 4 bytes, 7 occurrences in 1 run.",
         "ValueError in redis.p.&lt;module&gt;: x\\|y",
     ):
         assert part in text
-    assert "What is wrong" not in text
+    assert "Missing or damaged data" not in text
     assert f"`fuzz replay {CRASH.id} --home '/a b'`" in page(run, {}, " --home '/a b'")
-    assert "no longer in this home's store" in page(run, {})
+    assert "missing from the state directory" in page(run, {})
 
 
 def test_a_run_that_did_not_finish() -> None:
     """It is a report all the same, and says so."""
     run = fold("r", journal(EVENTS[:7]))
-    assert run.problems == ["no RunFinished: the run goes on, or it was ended from outside"]
+    assert run.problems == ["no RunFinished event: the run is still active or was killed"]
     text = page(run)
-    assert "**not finished**; heard of for 6.0 s" in text
-    assert "1 crashes so far" in text
+    assert "**not finished**; the last event came after 6.0 s" in text
+    assert "Crashes: 1 so far" in text
     assert f"| `{B}` | – | 50% | 10.0 | 900 |" in text
     assert f"`{C}` was never started" in text
 
@@ -144,21 +144,21 @@ def test_damaged_lines_are_named() -> None:
     run = fold("r", lines)
     numbers = [problem.split()[1] for problem in run.problems if problem.startswith("line")]
     assert numbers == ["4", "5", "6", "7", "8", "18"]
-    assert "line 18 is no event, cut short" in run.problems[5]
+    assert "line 18 is not a valid event (truncated)" in run.problems[5]
     assert "CrashFound: size_bytes is '9'" in run.problems[3]
-    assert "## What is wrong with this report" in page(run)
+    assert "## Missing or damaged data" in page(run)
     assert "123,456" in page(run)
 
 
 def test_an_empty_journal_and_one_without_beginning() -> None:
     """Both are reports of what is missing."""
-    assert fold("r", []).problems[0] == "the journal is empty"
+    assert fold("r", []).problems[0] == "the event log is empty"
     late = fold("r", journal(EVENTS[1:]))
-    assert late.problems == ["its beginning is missing: no RunStarted"]
+    assert late.problems == ["the start of the event log is missing: no RunStarted event"]
     assert "123,456" in page(late)
     assert fold("r", journal(EVENTS + EVENTS)).problems == [
-        "line 19 is a RunStarted, which only begins a run",
-        "line 36 is a further RunFinished",
+        "line 19 is a RunStarted event, which must come first",
+        "line 36 is a second RunFinished event",
     ]
 
 

@@ -50,8 +50,8 @@ STORMED = SuiteTestFinished("storm", 1, 9.0, 0, (), "1,000,000 keys")
         (HUNT, [RUN, WORK, ended(1, "crash-1")], FAILED, ("no new crash", "1 new crash")),
         (STORM, [RUN, STORMED, ended(0)], PASSED, ("every key is read back", "1,000,000 keys")),
         (STORM, [RUN, JobRefused("no data: x", 3), ended(3)], MISSING, ("", "no data: x")),
-        (HUNT, [RUN], MISSING, ("", "it was ended from outside")),
-        (HUNT, None, MISSING, ("", "it did not report")),
+        (HUNT, [RUN], MISSING, ("", "the job was killed")),
+        (HUNT, None, MISSING, ("", "the job reported no results")),
     ],
 )
 def test_a_job_is_what_its_journal_says(job, events, state, cells) -> None:

@@ -123,7 +123,13 @@ def test_damage_is_told_beside_the_rest(home):
     journal.write_text(journal.read_text().replace("0.4", "NaN")[:-20])
     (home.run("other") / "events.jsonl").mkdir(parents=True)
     page = built(home).read_text()
-    for told in (f"{broken.id} cannot be read", "cut short", "is nan", "it is no file", whole.id):
+    for told in (
+        f"{broken.id} cannot be read",
+        "truncated",
+        "is nan",
+        "not a regular file",
+        whole.id,
+    ):
         assert told in page
 
 

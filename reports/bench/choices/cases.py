@@ -164,7 +164,7 @@ def replace(plant: Plant, site_packages: pathlib.Path) -> None:
     path = site_packages / plant.file
     text = path.read_text(encoding="utf-8")
     if text.count(plant.old) != 1:
-        raise ValueError(f"{plant.old!r} is not once in {path.name}")
+        raise ValueError(f"{plant.old!r} does not occur exactly once in {path.name}")
     # Never write in place, because uv hard-links one file into its cache and all environments.
     draft = path.with_suffix(".draft")
     draft.write_text(text.replace(plant.old, plant.new), encoding="utf-8")

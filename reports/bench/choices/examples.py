@@ -88,8 +88,8 @@ def show(case: Case) -> None:
     machine, first = module.Machine(), None
     for name, given in STEPS[case.name]:
         values = {key: first if value is LAST else value for key, value in given.items()}
-        said = getattr(machine, name)(**values)
-        first = said if first is None else first
+        returned = getattr(machine, name)(**values)
+        first = returned if first is None else first
 
 
 def main(arguments: list[str]) -> int:

@@ -33,7 +33,7 @@ def planted_named(name: str) -> Case:
     """Return the case with this name. Raise FarmError if there is no such case."""
     found = next((case for case in planted() if case.name == name), None)
     if found is None:
-        raise FarmError(f"{name}: there is no such fault; `fuzz list TARGET` shows them")
+        raise FarmError(f"{name}: there is no such injected bug; `fuzz list TARGET` lists them")
     return found
 
 

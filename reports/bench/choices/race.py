@@ -20,14 +20,14 @@ from fuzzfarm.reports.bench.choices.referee import RESULT, Spec
 from fuzzfarm.targets.support.errors import MissingError
 
 OURS: Final = "ours"
-BESIDE: Final[dict[str, tuple[str, ...]]] = {
+REQUIREMENTS: Final[dict[str, tuple[str, ...]]] = {
     OURS: (),
     "hypothesis": (),
     "atheris": (),
     "hypofuzz": rivals.HYPOFUZZ,
 }
 """The extra requirements of each tool, in addition to fuzzfarm's own Hypothesis and atheris."""
-RIVALS: Final = tuple(side for side in BESIDE if side != OURS)
+RIVALS: Final = tuple(side for side in REQUIREMENTS if side != OURS)
 _LOOK_S: Final = 0.05
 _GRACE_S: Final = 60.0
 """Wall seconds allowed for start-up.
@@ -52,7 +52,7 @@ def environment_of(case: Case, side: str, envs: pathlib.Path, version: str = "")
     `version` selects another, unmodified version of the case's package. Raise MissingError if the
     environment cannot be created.
     """
-    wanted = tuple(sorted(text for text in (version or case.package, *BESIDE[side]) if text))
+    wanted = tuple(sorted(text for text in (version or case.package, *REQUIREMENTS[side]) if text))
     if not wanted:
         return pathlib.Path(sys.executable)
     planted = None if version else case.plant
@@ -73,7 +73,7 @@ def change(package: str, plant: Plant, folder: pathlib.Path) -> None:
     try:
         cases.replace(plant, folder)
     except (OSError, ValueError) as error:
-        raise MissingError(f"{package} cannot be changed: {error}") from error
+        raise MissingError(f"{package} cannot be patched: {error}") from error
 
 
 def run(case: Case, side: str, spec: Spec, envs: pathlib.Path) -> Result:
@@ -100,9 +100,9 @@ def _wait(child: subprocess.Popen[bytes], folder: pathlib.Path, limit_s: float) 
 def _result(folder: pathlib.Path) -> Result:
     """Return the result that the referee wrote. If it is missing, note the log's last line."""
     try:
-        told = json.loads((folder / RESULT).read_text(encoding="utf-8"))
+        record = json.loads((folder / RESULT).read_text(encoding="utf-8"))
     except FileNotFoundError:
         lines = (folder / "log.txt").read_text(errors="replace").strip().splitlines()
-        return Result(None, 0, f"ended without a result: {lines[-1] if lines else ''}"[:200])
-    note = f"{told['others']} other failures" if told["others"] else ""
-    return Result(told["found_s"], told["executions"], note)
+        return Result(None, 0, f"exited without a result: {lines[-1] if lines else ''}"[:200])
+    note = f"{record['others']} other failures" if record["others"] else ""
+    return Result(record["found_s"], record["executions"], note)

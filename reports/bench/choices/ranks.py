@@ -40,7 +40,7 @@ def _doubled_ranks(values: Sequence[float]) -> list[int]:
 
     Ties share their mean rank, so doubling gives integers.
     """
-    placed = sorted(values)
-    first = {value: place for place, value in reversed(list(enumerate(placed)))}
-    count = collections.Counter(placed)
+    ordered = sorted(values)
+    first = {value: index for index, value in reversed(list(enumerate(ordered)))}
+    count = collections.Counter(ordered)
     return [2 * first[value] + count[value] + 1 for value in values]

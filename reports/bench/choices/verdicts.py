@@ -95,8 +95,8 @@ def is_reached(rows: Sequence[Row]) -> bool:
     times as fast as plain Hypothesis.
     """
     for rival in rivals_of(rows):
-        said = [row.verdict(rival) for row in rows]
-        if "behind" in said or 2 * said.count("ahead") <= len(said):
+        verdicts = [row.verdict(rival) for row in rows]
+        if "behind" in verdicts or 2 * verdicts.count("ahead") <= len(verdicts):
             return False
     if PLAIN in rivals_of(rows):
         return statistics.median(row.ratio(PLAIN) for row in rows) >= GOAL
@@ -112,10 +112,10 @@ def line(row: Row, width: int) -> str:
     """Format one case: each tool's successful seeds, median CPU time, executions and verdict."""
     cells = [f"{row.case:{width}}"]
     for side, results in row.sides.items():
-        told = f"{row.found(side)}/{len(results)} {_seconds(row, side)} {_short(row, side)}"
+        cell = f"{row.found(side)}/{len(results)} {_seconds(row, side)} {_short(row, side)}"
         if side != OURS:
-            told += f" {row.verdict(side):6}"
-        cells.append(f"{told:>26}")
+            cell += f" {row.verdict(side):6}"
+        cells.append(f"{cell:>26}")
     return "  ".join(cells)
 
 
@@ -132,13 +132,14 @@ def summary(rows: Sequence[Row]) -> Iterator[str]:
     """Yield a line for each baseline with the verdicts and the median time ratio, then any
     notes."""
     for rival in rivals_of(rows):
-        said = {row.case: row.verdict(rival) for row in rows}
-        behind = [case for case, verdict in said.items() if verdict == "behind"]
+        verdicts = {row.case: row.verdict(rival) for row in rows}
+        behind = [case for case, verdict in verdicts.items() if verdict == "behind"]
         ratio = statistics.median(row.ratio(rival) for row in rows)
         yield (
-            f"{rival}: ahead of it on {list(said.values()).count('ahead')} of {len(rows)}, "
+            f"{rival}: fuzzfarm is ahead on {list(verdicts.values()).count('ahead')} "
+            f"of {len(rows)} cases and "
             f"behind on {', '.join(behind) or 'none'}; "
-            f"it needs {ratio:.1f} times as long (median, at least)"
+            f"{rival} takes at least {ratio:.1f} times as long (median)"
         )
     notes = {
         f"{row.case}, {side}: {one.note}"
@@ -156,8 +157,8 @@ def speeds(rows: Sequence[Row]) -> Iterator[str]:
         ratios = [row.rate(OURS) / row.rate(rival) for row in rows if row.rate(rival)]
         if ratios:
             yield (
-                f"{rival}: ours runs {statistics.median(ratios):.2f} times as many test cases per "
-                f"CPU second (median; {min(ratios):.2f} to {max(ratios):.2f})"
+                f"{rival}: fuzzfarm runs {statistics.median(ratios):.2f} times as many test cases "
+                f"per CPU second (median; {min(ratios):.2f} to {max(ratios):.2f})"
             )
 
 

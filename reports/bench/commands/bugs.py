@@ -24,7 +24,7 @@ from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 OURS = "fuzzfarm"
-ONLY = "Ids, targets or series; '*' is all, which takes a day."
+ONLY = "Select bugs by ID, target or series. '*' selects all bugs, which takes a day."
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,12 +42,38 @@ class Row:
 
 
 @click.command("bugs")
-@click.option("--seconds", type=SECONDS, default=120.0, show_default=True, help="Per bug and side.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=120.0,
+    show_default=True,
+    help="Give each tool this many seconds for each bug.",
+)
 @click.option("--only", default="public", show_default=True, metavar="GLOB", help=ONLY)
-@click.option("--against", default="atheris", show_default=True, help="Rivals, or 'none'.")
-@click.option("--seeds", type=int, default=1, show_default=True, help="Random seeds per side.")
-@click.option("--output", type=pathlib.Path, help="JSON file (default <home>/bench/bugs-….json).")
-@click.option("--home", type=pathlib.Path, help="Where environments are kept (default .fuzz).")
+@click.option(
+    "--against",
+    default="atheris",
+    show_default=True,
+    help="Compare with these tools (comma-separated: atheris, hypothesis, hypofuzz), or 'none'.",
+)
+@click.option(
+    "--seeds",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Run each tool with this many random seeds.",
+)
+@click.option(
+    "--output",
+    type=pathlib.Path,
+    help="Write the results to this JSON file (default: bench/bugs-TIME.json in the state "
+    "directory).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Keep environments and results in this state directory (default: .fuzz).",
+)
 def command(
     seconds: float,
     only: str,
@@ -64,16 +90,16 @@ def command(
     fuzzfarm misses a bug.
     """
     if seconds < 3 or seeds < 1:
-        raise FarmError("give at least --seconds 3 and --seeds 1")
+        raise FarmError("--seconds must be at least 3 and --seeds at least 1")
     rivals = [name for name in against.split(",") if name and name != "none"]
     unknown = sorted(set(rivals) - bugs_rivals.MODULES.keys())
     if unknown:
         raise FarmError(f"--against {unknown[0]!r}: choose from {', '.join(bugs_rivals.MODULES)}")
     registry, store = discover(), open_home(home or default_root())
-    chosen = [bug for bug in bugs() if _is_meant(bug, only)]
+    chosen = [bug for bug in bugs() if _is_selected(bug, only)]
     if not chosen:
         listed = ", ".join(bug.id for bug in bugs() if bug.series == "public")
-        raise FarmError(f"--only {only!r} names no bug; there are `further` ones and {listed}")
+        raise FarmError(f"--only {only!r} matches no bug: choose from public, further, {listed}")
     path = output or store.root / "bench" / time.strftime("bugs-%Y%m%d-%H%M%S.json", time.gmtime())
     path.parent.mkdir(parents=True, exist_ok=True)
     rows: list[Row] = []
@@ -81,7 +107,7 @@ def command(
     click.echo(_head(width, rivals))
     for bug in chosen:
         if bug.target not in registry.found:
-            click.echo(f"{bug.id:{width}}  left out: there is no target {bug.target}", err=True)
+            click.echo(f"{bug.id:{width}}  skipped: there is no target {bug.target}", err=True)
             continue
         rows.append(_row(bug, [OURS, *rivals], (seconds, seeds), registry, store))
         click.echo(_line(rows[-1], width, rivals))
@@ -94,7 +120,7 @@ def command(
     return 0 if all(row.seconds(OURS) is not None for row in rows) else 1
 
 
-def _is_meant(bug: Bug, only: str) -> bool:
+def _is_selected(bug: Bug, only: str) -> bool:
     globs = only.split(",")
     return any(
         fnmatch.fnmatch(name, one) for one in globs for name in (bug.id, bug.target, bug.series)
@@ -134,12 +160,12 @@ def _line(row: Row, width: int, rivals: Sequence[str]) -> str:
     columns = "".join(f"  {_seconds(row.seconds(side)):>10}" for side in (OURS, *rivals))
     first = row.sides[OURS][0]
     found = [item for item in row.sides[OURS] if item.seconds is not None]
-    told = (
+    detail = (
         f":{found[0].check} {len(found[0].data)} bytes {found[0].data[:30]!r} {found[0].title[:80]}"
         if found
         else first.note or f"{first.executions:,} executions, {first.crashes} other crashes"
     )
-    return f"{row.bug.id:{width}}{columns}  {told}"
+    return f"{row.bug.id:{width}}{columns}  {detail}"
 
 
 def _seconds(seconds: float | None) -> str:
@@ -161,8 +187,8 @@ def _summary(rows: Sequence[Row], rivals: Sequence[str]) -> Iterator[str]:
         ]
         if ratios:
             yield (
-                f"{rival} needs {statistics.median(ratios):.1f} times as long (median of the "
-                f"{len(ratios)} that both found)"
+                f"{rival} takes {statistics.median(ratios):.1f} times as long (median of the "
+                f"{len(ratios)} bugs that both tools found)"
             )
 
 

@@ -23,19 +23,43 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("choices")
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="CPU time per run.")
-@click.option("--seeds", type=int, default=5, show_default=True, help="Random seeds per side.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Limit each run to this many CPU seconds.",
+)
+@click.option(
+    "--seeds",
+    type=int,
+    default=5,
+    show_default=True,
+    help="Run each tool with this many random seeds.",
+)
 @click.option(
     "--only",
     default="*",
     metavar="GLOB",
-    help="Only cases or packages that match; 'gossip+*': bugs planted in a target.",
+    help="Run only matching cases or packages. 'TARGET+*' selects a target's injected bugs.",
 )
-@click.option("--against", default=",".join(RIVALS), show_default=True, help="Or 'none'.")
 @click.option(
-    "--output", type=pathlib.Path, help="JSON file (default <home>/bench/choices-….json)."
+    "--against",
+    default=",".join(RIVALS),
+    show_default=True,
+    help="Compare with these tools (comma-separated), or 'none'.",
 )
-@click.option("--home", type=pathlib.Path, help="Where environments are kept (default .fuzz).")
+@click.option(
+    "--output",
+    type=pathlib.Path,
+    help="Write the results to this JSON file (default: bench/choices-TIME.json in the state "
+    "directory).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Keep environments and results in this state directory (default: .fuzz).",
+)
 def command(
     seconds: float,
     seeds: int,
@@ -53,16 +77,16 @@ def command(
     than each baseline on most cases, or has a median speed-up below 5 over plain Hypothesis.
     """
     if seconds < 1 or seeds < 1:
-        raise FarmError("give at least --seconds 1 and --seeds 1")
+        raise FarmError("--seconds and --seeds must be at least 1")
     rivals = [name for name in against.split(",") if name and name != "none"]
     unknown = sorted(set(rivals) - set(RIVALS))
     if unknown:
         raise FarmError(f"--against {unknown[0]!r}: choose from {', '.join(RIVALS)}")
     known = (*CASES, *planted()) if SIGN in only else CASES
-    chosen = [case for case in known if _is_meant(case, only)]
+    chosen = [case for case in known if _is_selected(case, only)]
     if not chosen:
         names = ", ".join(case.name for case in CASES)
-        raise FarmError(f"--only {only!r} names no case; there are: {names}")
+        raise FarmError(f"--only {only!r} matches no case: choose from {names}")
     store = open_home(home or default_root())
     store.envs.mkdir(parents=True, exist_ok=True)
     name = time.strftime("choices-%Y%m%d-%H%M%S.json", time.gmtime())
@@ -82,7 +106,7 @@ def command(
     return 0 if verdicts.is_reached(rows) else 1
 
 
-def _is_meant(case: Case, only: str) -> bool:
+def _is_selected(case: Case, only: str) -> bool:
     globs = only.split(",")
     return any(fnmatch.fnmatch(name, one) for one in globs for name in (case.name, case.package))
 

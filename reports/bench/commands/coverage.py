@@ -26,7 +26,7 @@ from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
-OURS, PLAIN, SEEDED = "ours", "plain", "plain with our seeds"
+OURS, PLAIN, SEEDED = "ours", "plain", "plain with seeds"
 GOAL = 1.3
 """The required median ratio of fuzzfarm's branch count to that of plain atheris."""
 
@@ -60,16 +60,24 @@ class Row:
 
 
 @click.command("coverage")
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="CPU time per side.")
-@click.option("--seeds", type=int, default=1, show_default=True, help="Random seeds.")
-@click.option("--only", default="", help="Only cases whose selection holds this text.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Give each tool this many CPU seconds.",
+)
+@click.option(
+    "--seeds", type=int, default=1, show_default=True, help="Repeat with this many random seeds."
+)
+@click.option("--only", default="", help="Run only cases whose selection contains this text.")
 def command(seconds: float, seeds: int, only: str) -> int:
     """Compare branch coverage with plain atheris on sqlparse, PyMySQL and redis-py.
 
     Exit with code 1 if the median ratio of the branches reached is below 1.3.
     """
     if seconds < 3 or seeds < 1:
-        raise FarmError("give at least --seconds 3 and --seeds 1")
+        raise FarmError("--seconds must be at least 3 and --seeds at least 1")
     rows = []
     for seed in range(1, seeds + 1):
         for case in CASES:
@@ -77,7 +85,7 @@ def command(seconds: float, seeds: int, only: str) -> int:
                 rows.append(_row(case, seconds, seed))
                 click.echo(f"{case.selection}, seed {seed}: done", err=True)
     if not rows:
-        raise FarmError(f"--only {only!r} names none of {[case.selection for case in CASES]}")
+        raise FarmError(f"--only {only!r} matches none of {[case.selection for case in CASES]}")
     for line in _table(rows):
         click.echo(line)
     return 1 if _median(rows, PLAIN) < GOAL else 0
@@ -139,8 +147,8 @@ def _table(rows: Sequence[Row]) -> Iterator[str]:
         yield (
             f"{row.case.files:20}  {row.all_branches:>5,}  {row.sides[OURS]:>5,}{''.join(shown)}"
         )
-    told = " and ".join(f"{_median(rows, side):.2f} to {side}" for side in rivals)
-    yield f"median ratio {told}; goal >= {GOAL} to {PLAIN}"
+    ratios = " and ".join(f"{_median(rows, side):.2f} to {side}" for side in rivals)
+    yield f"median ratio {ratios}; goal >= {GOAL} to {PLAIN}"
 
 
 def _median(rows: Sequence[Row], side: str) -> float:

@@ -32,12 +32,43 @@ STAMP = "stamp.txt"
 
 
 @click.command("fingerprint")
-@click.option("--keep", type=pathlib.Path, help="Build the set in this folder (default: a cache).")
-@click.option("--seed", type=int, default=1, show_default=True, help="Draws the sightings.")
-@click.option("--part", type=click.Choice(("all", *PARTS)), default="all", show_default=True)
-@click.option("--worst", type=int, default=0, help="Show so many of the costliest mistakes.")
-@click.option("--rule", type=click.Choice((OURS, LIVE, *RULES)), help="Whose (default: ours).")
-@click.option("--python", "pythons", multiple=True, type=pathlib.Path, help="Interpreters to use.")
+@click.option(
+    "--keep",
+    type=pathlib.Path,
+    help="Build the data set in this folder (default: the user's cache folder).",
+)
+@click.option(
+    "--seed",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Generate the data set with this random seed.",
+)
+@click.option(
+    "--part",
+    type=click.Choice(("all", *PARTS)),
+    default="all",
+    show_default=True,
+    help="Score this part of the data set: dev is for tuning, held-out only for evaluation.",
+)
+@click.option(
+    "--worst",
+    type=int,
+    default=0,
+    help="Show this many of the costliest wrong merges and wrong splits.",
+)
+@click.option(
+    "--rule",
+    type=click.Choice((OURS, LIVE, *RULES)),
+    help="Show this rule's mistakes with --worst (default: both of fuzzfarm's rules).",
+)
+@click.option(
+    "--python",
+    "pythons",
+    multiple=True,
+    type=pathlib.Path,
+    help="Generate the crashes with this Python interpreter. Can be repeated.",
+)
 def command(
     keep: pathlib.Path | None,
     seed: int,
@@ -52,7 +83,7 @@ def command(
     Exit with code 1 if fuzzfarm's pairwise F1 score is below 0.93.
     """
     if worst < 0:
-        raise FarmError(f"--worst {worst}: give a number from 0 up")
+        raise FarmError(f"--worst {worst}: the number must be at least 0")
     folder = prepare(keep, seed, pythons)
     sightings = load(folder, part)
     keys = groupings(folder, sightings)
@@ -76,9 +107,9 @@ def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path
     if (folder / LABELS).exists() and mark.exists() and mark.read_text("utf-8") == stamp:
         return folder
     plans = build.plans(packages, seed, chosen)
-    click.echo(f"building {len(plans)} sightings in {folder}", err=True)
+    click.echo(f"generating {len(plans)} crashes in {folder}", err=True)
     for line in build.build(plans, folder, cache):
-        click.echo(f"left out: {line}", err=True)
+        click.echo(f"skipped: {line}", err=True)
     mark.write_text(stamp, encoding="utf-8")
     return folder
 
@@ -115,7 +146,7 @@ def table(
 ) -> Iterator[str]:
     """Yield the lines of a table with the scores of all rules."""
     bugs, packages = {item.bug for item in sightings}, {item.package for item in sightings}
-    yield f"{len(sightings)} sightings of {len(bugs)} bugs in {len(packages)} packages"
+    yield f"{len(sightings)} crashes from {len(bugs)} bugs in {len(packages)} packages"
     yield (
         f"{'rule':20} {'F1':>6} {'prec.':>6} {'recall':>6} {'V':>6} {'homog.':>6} {'compl.':>6}"
         f" {'groups':>6} {'of':>5}"

@@ -14,15 +14,27 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("keepgoing")
-@click.option("--seeds", type=int, default=5, show_default=True, help="Seeds to compare with.")
-@click.option("--seconds", type=SECONDS, default=30.0, show_default=True, help="Per side and seed.")
+@click.option(
+    "--seeds",
+    type=int,
+    default=5,
+    show_default=True,
+    help="Run each tool with this many random seeds.",
+)
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=30.0,
+    show_default=True,
+    help="Run each tool for this many seconds with each seed.",
+)
 def command(seeds: int, seconds: float) -> int:
     """Compare continuing after a crash with restarting plain atheris, on twelve injected bugs.
 
     Exit with code 1 if fuzzfarm misses a bug with any seed.
     """
     if seeds < 1 or seconds < 5:
-        raise FarmError("give at least --seeds 1 and --seconds 5")
+        raise FarmError("--seeds must be at least 1 and --seconds at least 5")
     rows = []
     with tempfile.TemporaryDirectory(prefix="keepgoing-") as name:
         for row in keepgoing.compare(seeds, seconds, pathlib.Path(name)):
@@ -32,5 +44,5 @@ def command(seeds: int, seconds: float) -> int:
         click.echo(line)
     missed = [seed for seed, mine, _ in rows if mine.bugs < BUGS or mine.crashes < BUGS]
     if missed:
-        click.echo(f"missed a bug with seeds {', '.join(map(str, missed))}")
+        click.echo(f"fuzzfarm missed a bug with seeds {', '.join(map(str, missed))}")
     return 1 if missed else 0

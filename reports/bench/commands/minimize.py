@@ -104,18 +104,18 @@ def compare(
 
 
 def _ours(name: str, data: bytes, seconds: float, folder: pathlib.Path, again: int) -> Ours:
-    place = folder / f"ours-{name}-{again}"
-    place.mkdir()
-    return minimize(name, data, place, seconds)
+    scratch = folder / f"ours-{name}-{again}"
+    scratch.mkdir()
+    return minimize(name, data, scratch, seconds)
 
 
 def _usual(names: Sequence[str], seconds: float, folder: pathlib.Path, seed: int) -> list[Usual]:
     running = []
     try:
         for name in names:
-            place = folder / f"usual-{name}"
-            place.mkdir()
-            running.append(Running(name, start(name), place, seconds, seed))
+            scratch = folder / f"usual-{name}"
+            scratch.mkdir()
+            running.append(Running(name, start(name), scratch, seconds, seed))
     finally:
         ended = [one.end() for one in running]
     return ended
@@ -131,19 +131,21 @@ def table(rows: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         yield _line(row)
     ours = statistics.median(row.ours.seconds for row in rows)
-    yield f"ours: median {ours:.2f} s from the start of its process, replays included"
+    yield f"fuzzfarm: median {ours:.2f} s, including process start-up and replays"
     for what, times in (
-        ("was as small, with the same bug, after at least", [row.reached[0] for row in rows]),
+        ("matched that size with the same bug after at least", [row.reached[0] for row in rows]),
         ("ended after", [row.usual.total_s for row in rows]),
-        ("kept its last input, of whatever bug, after", [row.usual.last_s for row in rows]),
+        ("saved its last input, with any bug, after", [row.usual.last_s for row in rows]),
     ):
         median = statistics.median(times)
-        yield f"-minimize_crash {what} {median:.1f} s: {median / ours:.0f} times"
+        yield f"-minimize_crash {what} {median:.1f} s: {median / ours:.0f} times as long"
     slipped = sum(row.usual.slips > 0 for row in rows)
     never = sum(not row.reached[1] for row in rows)
     yield (
-        f"-minimize_crash slipped in {slipped} of {len(rows)}, was never as small in {never}; "
-        f"ours slipped in {sum(row.slipped for row in rows)}, was larger or not stable in: "
+        f"-minimize_crash slipped to another bug in {slipped} of {len(rows)} cases "
+        f"and never matched fuzzfarm's size in {never}; "
+        f"fuzzfarm slipped in {sum(row.slipped for row in rows)}; "
+        "cases in which fuzzfarm missed a goal: "
         f"{', '.join(row.name for row in rows if not row.good) or 'none'}"
     )
 
@@ -169,8 +171,10 @@ def _mark(row: Row) -> str:
     if row.good:
         return ""
     if row.slipped:
-        return "  <- slipped"
-    return f"  <- {row.best_bytes} is known" if row.stable else "  <- another result each time"
+        return "  <- slipped to another bug"
+    if not row.stable:
+        return "  <- the result differs between runs"
+    return f"  <- another minimizer reached {row.best_bytes} bytes"
 
 
 def _reference(reduced: Reduced) -> str:
@@ -179,10 +183,25 @@ def _reference(reduced: Reduced) -> str:
 
 @click.command("minimize")
 @click.option(
-    "--seconds", type=SECONDS, default=75.0, show_default=True, help="For -minimize_crash, each."
+    "--seconds",
+    type=SECONDS,
+    default=75.0,
+    show_default=True,
+    help="Limit fuzzfarm and -minimize_crash to this many seconds for each bug.",
 )
-@click.option("--only", metavar="NAME", multiple=True, help="Only this planted crash.")
-@click.option("--rounds", type=int, default=1, show_default=True, help="Times, other seeds each.")
+@click.option(
+    "--only",
+    metavar="NAME",
+    multiple=True,
+    help="Minimize only this injected bug. Can be repeated.",
+)
+@click.option(
+    "--rounds",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Repeat this many times, with a new random seed each time.",
+)
 def command(seconds: float, only: tuple[str, ...], rounds: int) -> int:
     """Compare fuzzfarm's minimizer with ddmin, Hypothesis and libFuzzer on 16 injected bugs.
 
@@ -196,9 +215,11 @@ def command(seconds: float, only: tuple[str, ...], rounds: int) -> int:
     """
     unknown = [name for name in only if name not in NAMES]
     if unknown:
-        raise FarmError(f"--only {unknown[0]}: there are {', '.join(NAMES)}")
+        raise FarmError(
+            f"--only {unknown[0]}: there is no such bug; choose from {', '.join(NAMES)}"
+        )
     if seconds < 1 or rounds < 1:
-        raise FarmError("give at least --seconds 1 and --rounds 1")
+        raise FarmError("--seconds and --rounds must be at least 1")
     rows: list[Row] = []
     for seed in range(1, rounds + 1):
         with tempfile.TemporaryDirectory(prefix="minimize-") as folder:

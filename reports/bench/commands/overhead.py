@@ -13,19 +13,27 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("overhead")
-@click.option("--rounds", type=int, default=3, show_default=True, help="Pairs of runs, at once.")
-@click.option("--only", default="*", metavar="GLOB", help="Only checks that match.")
+@click.option(
+    "--rounds",
+    type=int,
+    default=3,
+    show_default=True,
+    help="Measure this many rounds. Both tools run at the same time in each round.",
+)
+@click.option(
+    "--only", default="*", metavar="GLOB", help="Measure only the checks that match GLOB."
+)
 def command(rounds: int, only: str) -> int:
     """Compare executions per CPU second with plain atheris on the same checks.
 
     Exit with code 1 if the median ratio of a check is below that check's goal.
     """
     if rounds < 1:
-        raise FarmError(f"--rounds {rounds}: give a number from 1 up")
+        raise FarmError(f"--rounds {rounds}: the number must be at least 1")
     cases = [case for case in overhead.CASES if fnmatch.fnmatch(case.name, only)]
     if not cases:
         names = ", ".join(case.name for case in overhead.CASES)
-        raise FarmError(f"--only {only!r} names no check; there are: {names}")
+        raise FarmError(f"--only {only!r} matches no check: choose from {names}")
     rows = []
     with tempfile.TemporaryDirectory(prefix="overhead-") as name:
         for case in cases:

@@ -16,8 +16,20 @@ from fuzzfarm.targets.support.errors import MissingError
 
 
 @click.command("proxy")
-@click.option("--rounds", type=click.IntRange(1), default=9, show_default=True, help="In turns.")
-@click.option("--queries", type=click.IntRange(1), default=2000, show_default=True, help="A round.")
+@click.option(
+    "--rounds",
+    type=click.IntRange(1),
+    default=9,
+    show_default=True,
+    help="Measure this many rounds. Each round times all three connections in turn.",
+)
+@click.option(
+    "--queries",
+    type=click.IntRange(1),
+    default=2000,
+    show_default=True,
+    help="Send this many queries over each connection in a round.",
+)
 def command(rounds: int, queries: int) -> int:
     """Measure one PyMySQL client's queries per second on MariaDB, directly and through two
     proxies."""

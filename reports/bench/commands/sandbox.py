@@ -25,9 +25,18 @@ EXECUTIONS = {"resp:parse": 30_000, "sql:total@sqlparse": 2_000, SAMPLE: 300_000
 
 @click.command("sandbox")
 @click.option(
-    "--rounds", type=click.IntRange(1), default=5, show_default=True, help="Pairs of runs."
+    "--rounds",
+    type=click.IntRange(1),
+    default=5,
+    show_default=True,
+    help="Measure this many pairs of runs.",
 )
-@click.option("--scale", type=click.FloatRange(0.01), default=1.0, help="Scale the executions.")
+@click.option(
+    "--scale",
+    type=click.FloatRange(0.01),
+    default=1.0,
+    help="Multiply the number of executions by this factor.",
+)
 def command(rounds: int, scale: float) -> int:
     """Compare executions per CPU second with and without the sandbox.
 

@@ -15,7 +15,9 @@ USUAL = ("resp:parse", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
 
 @click.command("start")
 @click.argument("selections", nargs=-1, metavar="[SELECTION...]")
-@click.option("--rounds", type=int, default=10, show_default=True, help="Starts of each side.")
+@click.option(
+    "--rounds", type=int, default=10, show_default=True, help="Start each tool this many times."
+)
 def command(selections: tuple[str, ...], rounds: int) -> int:
     """Compare the wall time from the command to the first execution with plain atheris.
 
@@ -23,7 +25,7 @@ def command(selections: tuple[str, ...], rounds: int) -> int:
     more than 4 times as long with a new one.
     """
     if rounds < 1:
-        raise FarmError(f"--rounds {rounds}: give a number from 1 up")
+        raise FarmError(f"--rounds {rounds}: the number must be at least 1")
     chosen = [start.chosen(selection) for selection in selections or USUAL]
     rows = []
     with tempfile.TemporaryDirectory(prefix="start-", ignore_cleanup_errors=True) as name:

@@ -27,11 +27,34 @@ LATE_S = 10.0
 
 
 @click.command("suites")
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="CPU time per run.")
-@click.option("--seeds", type=int, default=5, show_default=True, help="Random seeds per side.")
-@click.option("--only", default="*", metavar="GLOB", help="Only cases or packages that match.")
-@click.option("--output", type=pathlib.Path, help="JSON file (default <home>/bench/suites-….json).")
-@click.option("--home", type=pathlib.Path, help="Where environments are kept (default .fuzz).")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Limit each run to this many CPU seconds.",
+)
+@click.option(
+    "--seeds",
+    type=int,
+    default=5,
+    show_default=True,
+    help="Run each tool with this many random seeds.",
+)
+@click.option(
+    "--only", default="*", metavar="GLOB", help="Run only the cases or packages that match GLOB."
+)
+@click.option(
+    "--output",
+    type=pathlib.Path,
+    help="Write the results to this JSON file (default: bench/suites-TIME.json in the state "
+    "directory).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Keep environments and results in this state directory (default: .fuzz).",
+)
 def command(
     seconds: float, seeds: int, only: str, output: pathlib.Path | None, home: pathlib.Path | None
 ) -> int:
@@ -45,11 +68,11 @@ def command(
     one process rather than three.
     """
     if seconds < 5 or seeds < 1:
-        raise FarmError("give at least --seconds 5 and --seeds 1")
-    chosen = [case for case in CASES if _is_meant(case, only)]
+        raise FarmError("--seconds must be at least 5 and --seeds at least 1")
+    chosen = [case for case in CASES if _is_selected(case, only)]
     if not chosen:
         names = ", ".join(case.name for case in CASES)
-        raise FarmError(f"--only {only!r} names no case; there are: {names}")
+        raise FarmError(f"--only {only!r} matches no case: choose from {names}")
     store = open_home(home or default_root())
     name = time.strftime("suites-%Y%m%d-%H%M%S.json", time.gmtime())
     path = output or store.root / "bench" / name
@@ -63,7 +86,7 @@ def command(
         click.echo(line)
     click.echo(f"results: {path}", err=True)
     sooner = [row for row in rows if row.median_s(race.OURS) < row.median_s(race.PYTEST)]
-    click.echo(f"ours is sooner on {len(sooner)} of {len(rows)} (median)")
+    click.echo(f"fuzzfarm has the lower median time on {len(sooner)} of {len(rows)} cases")
     return 0 if sound and len(sooner) >= min(len(rows), SOONER) else 1
 
 
@@ -75,8 +98,8 @@ def _unchanged(chosen: list[Case], seconds: float, envs: pathlib.Path) -> bool:
             continue
         ran = race.whole(suite, race.prepare(suite, None, envs), seconds)
         click.echo(
-            f"{suite.package}, unchanged: {ran.tests} tests, {ran.active} of them had turns, "
-            f"{ran.executions:,} executions, {ran.failures} fail; "
+            f"{suite.package}, unchanged: {ran.tests} tests, {ran.active} of them ran, "
+            f"{ran.executions:,} executions, {ran.failures} failed; "
             f"{ran.wall_s:.1f} s of {seconds:g} s"
         )
         on_time = EARLY * seconds <= ran.wall_s <= seconds + LATE_S
@@ -92,11 +115,11 @@ def _race(
     click.echo(verdicts.head([*race.SIDES], width))
     rows: list[Row] = []
     for case in chosen:
-        place = race.prepare(case.suite, case, envs)
+        installed = race.prepare(case.suite, case, envs)
         results: dict[str, list[Result]] = {side: [] for side in race.SIDES}
         for seed in range(1, seeds + 1):
             for side, run in race.SIDES.items():
-                results[side].append(run(case.suite, place, seconds, seed))
+                results[side].append(run(case.suite, installed, seconds, seed))
         sides = {side: tuple(all_) for side, all_ in results.items()}
         rows.append(Row(case.name, case.suite.package, seconds, sides))
         click.echo(verdicts.line(rows[-1], width))
@@ -106,6 +129,6 @@ def _race(
     return rows
 
 
-def _is_meant(case: Case, only: str) -> bool:
+def _is_selected(case: Case, only: str) -> bool:
     names = (case.name, case.suite.package)
     return any(fnmatch.fnmatch(name, one) for one in only.split(",") for name in names)

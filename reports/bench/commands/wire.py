@@ -16,15 +16,27 @@ from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
 
 @click.command("wire")
-@click.option("--rounds", type=int, default=5, show_default=True, help="Pairs of runs, in turns.")
-@click.option("--seconds", type=SECONDS, default=5.0, show_default=True, help="Per side and round.")
+@click.option(
+    "--rounds",
+    type=int,
+    default=5,
+    show_default=True,
+    help="Measure this many rounds. The tools run one after the other in each round.",
+)
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=5.0,
+    show_default=True,
+    help="Run each tool for this many seconds in each round.",
+)
 def command(rounds: int, seconds: float) -> int:
     """Compare the message sequences per second that fuzzfarm and default boofuzz send to Valkey.
 
     Exit with code 1 if fuzzfarm's median is below 1,000 sequences per second.
     """
     if rounds < 1 or seconds < 1:
-        raise FarmError("give at least --rounds 1 and --seconds 1")
+        raise FarmError("--rounds and --seconds must be at least 1")
     if not is_met(BOOFUZZ):
         raise MissingError(f"this benchmark needs {BOOFUZZ}: {EXTRA}")
     with tempfile.TemporaryDirectory(prefix="wire-") as name:

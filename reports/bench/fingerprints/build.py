@@ -111,7 +111,7 @@ def install(requirements: Sequence[str], folder: pathlib.Path) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     uv = shutil.which("uv") or shutil.which("uv", path=str(pathlib.Path(sys.executable).parent))
     if uv is None:
-        raise MissingError("uv is not installed: it fetches the packages that bugs are planted in")
+        raise MissingError("this benchmark needs uv to install its packages: pip install uv")
     command = [uv, "pip", "install", "--quiet", "--python", sys.executable, "--target"]
     done = subprocess.run(
         [*command, str(folder), "--", *requirements], capture_output=True, text=True, check=False
@@ -168,5 +168,5 @@ def version_of(python: pathlib.Path) -> str:
     try:
         done = subprocess.run([python, "-c", code], capture_output=True, text=True, check=True)
     except (OSError, subprocess.CalledProcessError) as error:
-        raise MissingError(f"--python {python}: it does not run ({error})") from error
+        raise MissingError(f"--python {python}: cannot run this interpreter ({error})") from error
     return done.stdout.strip()

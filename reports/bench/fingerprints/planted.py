@@ -116,6 +116,6 @@ def planted(bug: Bug, source: Callable[[str], str]) -> dict[str, str]:
         text = texts.get(edit.file) or source(edit.file)
         if text.count(edit.old) != 1:
             found = text.count(edit.old)
-            raise ValueError(f"{bug.name}: {edit.file} has {found} places like {edit.old!r}")
+            raise ValueError(f"{bug.name}: {edit.file} has {found} matches for {edit.old!r}, not 1")
         texts[edit.file] = text.replace(edit.old, edit.new)
     return texts

@@ -233,12 +233,18 @@ def _run(
 ) -> tuple[str, int]:
     """Run the driver, and return its combined stdout and stderr and its exit code."""
     installed = cache / "installed"
-    places = (site, installed / plan.package.name, installed / "_tools", HERE / "recorder", ROOT)
+    import_path = (
+        site,
+        installed / plan.package.name,
+        installed / "_tools",
+        HERE / "recorder",
+        ROOT,
+    )
     data = next(parent for parent in driver.parents if (parent / "input").exists()) / "input"
     route = read_routes()[plan.route]
     environment = {
         "PATH": os.environ.get("PATH", ""),
-        "PYTHONPATH": os.pathsep.join(map(str, places)),
+        "PYTHONPATH": os.pathsep.join(map(str, import_path)),
         "PYTHONHASHSEED": "0",
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PYTHON_COLORS": "0",
@@ -263,7 +269,7 @@ def _run(
             check=False,
         )
     except subprocess.TimeoutExpired as late:
-        return f"no end after {late.timeout} s", -1
+        return f"timed out after {late.timeout} s", -1
     text = done.stdout.decode("utf-8", "replace")
     return _shown(text, route.get("form", ""), plan.seed), done.returncode
 

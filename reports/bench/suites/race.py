@@ -117,30 +117,32 @@ def _download(package: str, folder: pathlib.Path) -> None:
         env={**os.environ, "UV_PYTHON_DOWNLOADS": "never"},
     )
     if done.returncode:
-        said = done.stderr.strip().splitlines()
-        raise MissingError(f"no source distribution of {package}: {said[-1] if said else ''}")
+        lines = done.stderr.strip().splitlines()
+        raise MissingError(
+            f"cannot download the sources of {package}: {lines[-1] if lines else ''}"
+        )
 
 
-def ours(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
+def ours(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
     """Measure the CPU seconds until `fuzz run --pytest` reports a confirmed crash."""
     executions = 0
-    with _fuzz(suite, place, seconds, seed) as run:
-        for event, said in run.events(_SLOW * seconds + 60):
+    with _fuzz(suite, installed, seconds, seed) as run:
+        for event, fields in run.events(_SLOW * seconds + 60):
             if event == "JobFinished":
-                executions = said["executions"]
+                executions = fields["executions"]
             if event == "CrashFound":
                 return Result(run.cpu_s(), executions)
     return Result(None, executions)
 
 
-def whole(suite: Suite, place: Place, seconds: float) -> Whole:
+def whole(suite: Suite, installed: Place, seconds: float) -> Whole:
     """Fuzz a suite for the whole time budget and return the totals."""
     tests: dict[str, Any] = {}
     began_s = time.monotonic()
-    with _fuzz(suite, place, seconds, 1) as run:
-        for event, said in run.events(_SLOW * seconds + 60):
+    with _fuzz(suite, installed, seconds, 1) as run:
+        for event, fields in run.events(_SLOW * seconds + 60):
             if event == "SuiteTestFinished":
-                tests[said["test"]] = said
+                tests[fields["test"]] = fields
     return Whole(
         len(tests),
         sum(one["executions"] > 0 for one in tests.values()),
@@ -150,36 +152,45 @@ def whole(suite: Suite, place: Place, seconds: float) -> Whole:
     )
 
 
-def pytest(suite: Suite, place: Place, seconds: float, seed: int) -> Result:
+def pytest(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
     """Measure the CPU seconds until pytest fails, rerunning it with new Hypothesis seeds."""
     spent_s, number = 0.0, 0
     while spent_s < seconds:
         number += 1
-        command = [str(place.python), "-P", "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider"]
+        command = [
+            str(installed.python),
+            "-P",
+            "-m",
+            "pytest",
+            "-q",
+            "-x",
+            "-p",
+            "no:cacheprovider",
+        ]
         command += ["-m", "hypothesis", f"--hypothesis-seed={1000 * seed + number}", suite.tests]
-        with Session(command, suite, place) as run:
+        with Session(command, suite, installed) as run:
             code = run.wait(seconds - spent_s, _SLOW * seconds + 60)
             spent_s += run.cpu_s()
             if code is not None and code > 1:
-                return Result(None, number, f"pytest ended with {code}: {run.last_line()}"[:200])
+                return Result(None, number, f"pytest exited with {code}: {run.last_line()}"[:200])
         if code:  # a test failed, or a signal killed pytest
             return Result(spent_s if spent_s <= seconds else None, number)
     return Result(None, number)
 
 
 @contextlib.contextmanager
-def _fuzz(suite: Suite, place: Place, seconds: float, seed: int) -> Iterator[Session]:
+def _fuzz(suite: Suite, installed: Place, seconds: float, seed: int) -> Iterator[Session]:
     with tempfile.TemporaryDirectory(prefix="suites-") as home:
-        command = fuzz("run", "--pytest", suite.tests, "--json", python=str(place.python))
+        command = fuzz("run", "--pytest", suite.tests, "--json", python=str(installed.python))
         command += ["--seconds", str(seconds), "--seed", str(seed), "--jobs", "1", "--home", home]
-        with Session(command, suite, place) as run:
+        with Session(command, suite, installed) as run:
             yield run
 
 
 class Session:
     """A process in its own session, so that the CPU time of all its descendants can be measured."""
 
-    def __init__(self, command: list[str], suite: Suite, place: Place) -> None:
+    def __init__(self, command: list[str], suite: Suite, installed: Place) -> None:
         found = {**os.environ, **dict(suite.environ)}
         found.pop("PYTHONPATH", None)
         # Otherwise every run would compile all of its imports again.
@@ -194,7 +205,7 @@ class Session:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                cwd=place.sources,
+                cwd=installed.sources,
                 env=found,
                 start_new_session=True,
             )
@@ -240,8 +251,8 @@ class Session:
                 *lines, rest = (rest + log.read()).split(b"\n")
                 for line in lines:
                     with contextlib.suppress(ValueError):
-                        told = json.loads(line)
-                        yield told["event"], told
+                        record = json.loads(line)
+                        yield record["event"], record
                 if over:
                     return
                 time.sleep(_LOOK_S)

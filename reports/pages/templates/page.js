@@ -1,4 +1,4 @@
-// Sorts, filters and unfolds the bugs. All HTML that it shows was written by the templates.
+// Sorts, filters and expands the bugs. All HTML that this script inserts comes from the templates.
 "use strict";
 const byId = (id) => document.getElementById(id);
 const table = byId("table");
@@ -7,7 +7,7 @@ const open = new Set();
 let packed, folds, rows = [], limit = step, key = "rank", sign = 1;
 
 function unpack(text) {
-  const bytes = Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+  const bytes = Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"));
   return new Response(stream).json();
 }
@@ -24,10 +24,10 @@ async function load(given) {
 }
 
 function textOf(row) {
-  const letters = { lt: "<", gt: ">", amp: "&", "#34": '"', "#39": "'" };
+  const entities = { lt: "<", gt: ">", amp: "&", "#34": '"', "#39": "'" };
   return (row.text ??= row.html
     .replace(/Copy<\/button>|<[^>]*>/g, " ")
-    .replace(/&(lt|gt|amp|#34|#39);/g, (_, name) => letters[name])
+    .replace(/&(lt|gt|amp|#34|#39);/g, (_, name) => entities[name])
     .toLowerCase());
 }
 
@@ -49,8 +49,8 @@ function show(most = limit) {
   shown.filter((row) => open.has(row.ids[0])).forEach(unfold);
   byId(focused)?.querySelector(".title").focus({ preventScroll: true });
   const beyond = packed.count - rows.length;
-  byId("count").textContent = !packed.count ? "No bug was found."
-    : `${shown.length} of ${all.length} shown.` + (beyond ? ` “triage list” has ${beyond} more.` : "");
+  byId("count").textContent = !packed.count ? "No bugs were found."
+    : `${shown.length} of ${all.length} shown.` + (beyond ? ` Run “triage list” to see ${beyond} more.` : "");
   byId("more").hidden = shown.length === all.length;
   table.hidden = byId("filters").hidden = !packed.count;
 }
@@ -59,7 +59,7 @@ function unfold(row) {
   const body = byId(row.ids[0]);
   const cell = Object.assign(body.insertRow().insertCell(), { colSpan: 5 });
   if (folds?.[row.at]) cell.innerHTML = `<div class="fold">${folds[row.at]}</div>`;
-  else cell.textContent = `This page has no room for its details: triage show ${body.id}`;
+  else cell.textContent = `The details exceed this page's size limit. To see them, run: triage show ${body.id}`;
   body.querySelector(".title").ariaExpanded = "true";
 }
 

@@ -19,12 +19,12 @@ def main(arguments: list[str]) -> int:
     from hypothesis import HealthCheck
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     import_hook.install(watcher.case.instrument)
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
-    atheris.Setup(["atheris", f"-seed={told.seed}"], test.hypothesis.fuzz_one_input)
+    atheris.Setup(["atheris", f"-seed={run_spec.seed}"], test.hypothesis.fuzz_one_input)
     atheris.Fuzz()
     return 0
 

@@ -16,8 +16,8 @@ def main(arguments: list[str]) -> int:
     from hypothesis import HealthCheck, Phase, seed
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     test = watcher.test(
         max_examples=ROUND,
         database=None,
@@ -25,7 +25,7 @@ def main(arguments: list[str]) -> int:
         suppress_health_check=list(HealthCheck),
     )
     watcher.start()
-    for number in itertools.count(1000003 * told.seed):
+    for number in itertools.count(1000003 * run_spec.seed):
         seeded: Any = seed(number)
         seeded(test)()
     return 0

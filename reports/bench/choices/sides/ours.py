@@ -24,23 +24,23 @@ def main(arguments: list[str]) -> int:
     from hypothesis import HealthCheck
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     import_hook.install(watcher.case.instrument, string_hooks.rewritten, lifecycle.hooks())
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
     vocabulary.set_words(code_words.words_of(watcher.case.instrument))
-    corpus = pathlib.Path(told.folder) / "corpus"
+    corpus = pathlib.Path(run_spec.folder) / "corpus"
     corpus.mkdir()
     nowhere = os.open(os.devnull, os.O_WRONLY)
     spec = Spec(
-        job=told.case,
+        job=run_spec.case,
         package="",
         check="",
         subject="",
-        folder=told.folder,
+        folder=run_spec.folder,
         corpus=str(corpus),
-        seed=told.seed,
+        seed=run_spec.seed,
         event_fd=nowhere,
         stats_fd=nowhere,
     )
