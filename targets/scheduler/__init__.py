@@ -1,4 +1,4 @@
-"""Cron expressions and schedulers: the farm's own, croniter, cronsim, APScheduler, descriptions."""
+"""Cron libraries and job schedulers: croniter, cronsim, APScheduler and cron-descriptor."""
 
 from __future__ import annotations
 
@@ -11,18 +11,21 @@ ME: Final = "fuzzfarm.targets.scheduler"
 QUESTIONS: Final = f"{ME}.cron.questions:strategy"
 
 _REFERENCE: Final = ("clock", "cron", "disk", "errors", "fields", "scheduler", "store")
-"""Modules of the reference but for its table of faults, which is read before any subject."""
+"""The modules of the reference scheduler that are instrumented.
+
+The table of injected bugs is left out, because it is imported before any subject.
+"""
 
 TARGET = Target(
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects.reference:subject",
-            summary="the farm's own scheduler: expressions as croner reads them, and a job file",
+            summary="the built-in scheduler, with croner's cron dialect and a crash-safe job file",
             instrument=tuple(f"{ME}.reference.{name}" for name in _REFERENCE),
         ),
         "croniter": Subject(
             adapter=f"{ME}.subjects.croniter:subject",
-            summary="croniter in both directions, with all its options and libraries of zones",
+            summary="croniter, forward and backward, with all options and time zone libraries",
             package="croniter",
             instrument=("croniter",),
             requires=("croniter>=0.3.8",),
@@ -30,7 +33,7 @@ TARGET = Target(
         ),
         "cronsim": Subject(
             adapter=f"{ME}.subjects.cronsim:subject",
-            summary="cronsim, which follows Debian's cron, in both directions, and its words",
+            summary="cronsim, which follows Debian's cron: both directions, and its descriptions",
             package="cronsim",
             instrument=("cronsim",),
             requires=("cronsim>=1",),
@@ -56,72 +59,72 @@ TARGET = Target(
         "parse": Property(
             strategy=f"{ME}.cron.parse:strategy",
             check=f"{ME}.cron.parse:check",
-            summary="documented errors only; a strict grammar says what is accepted and refused",
+            summary="parsing agrees with a strict grammar and raises only documented errors",
         ),
         "next": Property(
             strategy=QUESTIONS,
             check=f"{ME}.cron.walk:check_next",
-            summary="what follows is a match, moves on in absolute time, and nothing is left out",
+            summary="each next time matches the expression and is later, and no match is skipped",
             subjects=("reference", "croniter", "cronsim", "apscheduler"),
             weight=2.0,
         ),
         "prev": Property(
             strategy=QUESTIONS,
             check=f"{ME}.cron.walk:check_prev",
-            summary="what precedes is a match, goes back in absolute time, and nothing is left out",
+            summary="each previous time matches the expression and is earlier; no match is skipped",
             subjects=("reference", "croniter", "cronsim"),
             weight=2.0,
         ),
         "match": Property(
             strategy=f"{ME}.cron.match:strategy",
             check=f"{ME}.cron.match:check",
-            summary="a time is due just when the expression says so",
+            summary="a time is reported as due exactly when it matches the expression",
             subjects=("reference", "croniter"),
         ),
         "describe": Property(
             strategy=f"{ME}.cron.describe:strategy",
             check=f"{ME}.cron.describe:check",
-            summary="proper expressions have words, and the words say all that is asked for",
+            summary="every valid expression gets a description that mentions all of its values",
             subjects=("cron-descriptor", "cronsim"),
             weight=2.0,
         ),
         "hashes": Property(
             strategy=f"{ME}.cron.hashes:strategy",
             check=f"{ME}.cron.hashes:check",
-            summary="H and R stand for values of their range, and serve every period once",
+            summary="H and R terms expand to values in their range and match once per period",
             subjects=("croniter",),
         ),
         "between": Property(
             strategy=f"{ME}.cron.between:strategy",
             check=f"{ME}.cron.between:check",
-            summary="lists of matches between two times are whole, ordered and finite",
+            summary="the list of matches between two times is complete, ordered and finite",
             subjects=("croniter",),
             weight=0.5,
         ),
         "triggers": Property(
             strategy=f"{ME}.cron.triggers:strategy",
             check=f"{ME}.cron.triggers:check",
-            summary="triggers by field, interval and combination fire when they say",
+            summary="cron, interval and combined triggers fire at the specified times",
             subjects=("apscheduler",),
             timeout_s=10.0,
         ),
         "dates": Property(
             strategy=f"{ME}.cron.dates:strategy",
             check=f"{ME}.cron.dates:check",
-            summary="a job that runs once runs at the instant that is written",
+            summary="a one-off job runs at the specified instant",
             subjects=("apscheduler",),
             weight=0.25,
         ),
         "folder": Property(
             strategy=f"{ME}.machine.folder:strategy",
             check=f"{ME}.machine.folder:check",
-            summary="the folder of the job file does what a disk must do, and locks",
+            summary="the job file's folder behaves like the simulated disk and locks exclusively",
             subjects=("reference",),
             weight=0.25,
         ),
         "jobs": Machine(
             machine=f"{ME}.machine.jobs:machine",
-            summary="whatever is done to jobs, crashes included, each match fires exactly once",
+            summary="each scheduled run fires exactly once across job changes and crashes",
             subjects=("reference", "apscheduler"),
             weight=2.0,
         ),

@@ -1,7 +1,7 @@
-"""Dictionaries in the format of libFuzzer and AFL: one `"word"` or `name="word"` a line.
+"""Reads dictionaries in the libFuzzer and AFL format: one `"word"` or `name="word"` per line.
 
-More is read than libFuzzer takes: letters beyond ASCII, the usual escapes of C, and a comment
-behind an entry. Engines get the words, never the file.
+The parser accepts more than libFuzzer does: non-ASCII characters, the common C escapes, and a
+comment after an entry. Engines therefore receive the parsed words instead of the file.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from fuzzfarm.targets.support.text_encoding import text_of
 
 _ENTRY: Final = re.compile(r'[^"]*"(?P<text>(?:\\.|[^\\])+?)"(?:\s+#.*)?')
 _ESCAPE: Final = re.compile(rb"\\(x[0-9A-Fa-f]{2}|.)")
-_LETTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": b"\t"}
+_CHARACTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": b"\t"}
 
 
 def read(path: pathlib.Path) -> list[bytes]:
-    """The words of a file. FarmError names file, line and cause."""
+    """Return the words of a dictionary file, or raise FarmError with the file, line and cause."""
     try:
         return entries(text_of(path.read_bytes()))
     except OSError as error:
@@ -29,7 +29,7 @@ def read(path: pathlib.Path) -> list[bytes]:
 
 
 def entries(text: str) -> list[bytes]:
-    """The words of a text, its letters as UTF-8. ValueError names the line."""
+    """Return the words of a dictionary's text as UTF-8. Raise ValueError for a malformed line."""
     found = []
     for number, line in enumerate(map(str.strip, text.split("\n")), 1):
         if not line or line.startswith("#"):
@@ -48,4 +48,4 @@ def entries(text: str) -> list[bytes]:
 
 
 def _unescaped(escape: re.Match[bytes]) -> bytes:
-    return bytes.fromhex(escape[1][1:].decode()) if len(escape[1]) > 1 else _LETTERS[escape[1]]
+    return bytes.fromhex(escape[1][1:].decode()) if len(escape[1]) > 1 else _CHARACTERS[escape[1]]

@@ -1,4 +1,4 @@
-"""`triage export`: crashes for other programs, and as tests that stand alone."""
+"""`triage export`: writes crashes as stand-alone tests, or in formats for other programs."""
 
 from __future__ import annotations
 
@@ -26,17 +26,29 @@ STDOUT = pathlib.Path("-")
 
 @click.command("export")
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
-@click.option("--format", "form", type=click.Choice(FORMATS), required=True, help="What to write.")
+@click.option(
+    "--format", "form", type=click.Choice(FORMATS), required=True, help="Write this format."
+)
 @click.option(
     "--output",
     "-o",
     type=pathlib.Path,
     default=STDOUT,
     metavar="FILE",
-    help="Where to write (default -, stdout); for several tests a folder.",
+    help="Write to FILE (default: -, which is stdout). For several pytest files, name a folder.",
 )
-@click.option("--state", "states", type=click.Choice(STATES), multiple=True, help="Only those.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--state",
+    "states",
+    type=click.Choice(STATES),
+    multiple=True,
+    help="Export only crashes in this state. May be repeated.",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     crash_ids: tuple[str, ...],
     form: str,
@@ -44,13 +56,17 @@ def command(
     states: tuple[str, ...],
     home: pathlib.Path | None,
 ) -> int:
-    """Write crashes, or all of the home, as FORMAT.
+    """Export crashes as tests or as a report.
 
-    pytest: a test that fails until the bug is fixed and needs only the subject and pytest.
-    json: all facts; `triage import` reads them. sarif: SARIF 2.1.0, for code scanning, without
-    fixed and accepted crashes unless they are named or chosen by --state: GitHub would show them as
-    open alerts. junit: XML, for CI. markdown: a page for people. What cannot be read is named on
-    stderr.
+    Without a CRASH-ID, all stored crashes are exported.
+
+    The pytest format is a test that fails until the bug is fixed and needs only the subject and
+    pytest. The json format holds all data, and `triage import` reads it. The sarif format is SARIF
+    2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
+
+    SARIF omits fixed and accepted crashes, because GitHub would show them as open alerts. To
+    include them, give their IDs, or --state fixed for the fixed ones. Damaged crash folders are
+    reported on stderr.
     """
     store = find_home(home or default_root())
     chosen = _chosen(store, crash_ids, states)
@@ -64,8 +80,10 @@ def command(
             shown, left = sarif.alerts(entries(chosen, registry), bool(crash_ids), states)
             text = sarif.document(shown, _repository(), home)
             if left:
-                said = ", ".join(f"{count} {why}" for why, count in sorted(left.items()))
-                click.echo(f"left out, as GitHub would show them as open alerts: {said}", err=True)
+                counts = ", ".join(f"{count} {why}" for why, count in sorted(left.items()))
+                click.echo(
+                    f"omitted because GitHub would show them as open alerts: {counts}", err=True
+                )
         case "junit":
             text = junit.document(entries(chosen, registry), home)
         case _:
@@ -77,7 +95,7 @@ def command(
 
 
 def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> list[Crash]:
-    """The crashes that were named, else all; each once, by id."""
+    """Return the named crashes, or all if none is named, filtered by state and sorted by ID."""
     found: dict[str, Crash] = {}
     if names:
         loaded = [load(store, name) for name in names]
@@ -86,8 +104,8 @@ def _chosen(store: Home, names: tuple[str, ...], states: tuple[str, ...]) -> lis
         found = {crash.id: crash for crash in damaged_folders.readable(store)}
     chosen = [crash for _, crash in sorted(found.items()) if not states or crash.state in states]
     if not chosen:
-        others = f" ({len(found)} others)" if found else ""
-        click.echo(f"no such crashes in {store.root}{others}", err=True)
+        others = f" ({len(found)} did not match)" if found else ""
+        click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return chosen
 
 
@@ -95,21 +113,25 @@ def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
     """Return the crashes whose inputs may be exported, and name the others on stderr."""
     for crash in chosen:
         if crash.example.has_secret:
-            click.echo(f"left out, as its input contains a secret: {crash.id}", err=True)
+            click.echo(f"omitted because its input contains a secret: {crash.id}", err=True)
     return [crash for crash in chosen if not crash.example.has_secret]
 
 
 def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) -> int:
-    """Write a file for each crash. One that cannot become a test does not stop the others: exit
-    2."""
+    """Write a test file for each crash and return the exit code.
+
+    A crash that cannot be exported makes the exit code 2, but does not stop the others.
+    """
     if not chosen:
-        raise FarmError("there is no crash to make a test of: `triage list` shows what there is")
+        raise FarmError(
+            "there is no crash to export as a test: `triage list` shows the stored crashes"
+        )
     into_folder = output != STDOUT and (len(chosen) > 1 or output.is_dir())
     if not into_folder:
         if len(chosen) > 1:
             raise FarmError(
                 f"{len(chosen)} tests do not fit into one file: name a folder with --output, "
-                "or one crash id"
+                "or give one crash ID"
             )
         _write(output, pytest_file(chosen[0], registry))
         return 0
@@ -118,7 +140,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise FarmError(
-            f"--output {output} cannot be made: {error.strerror}: name a folder"
+            f"--output {output} cannot be created: {error.strerror}: name a folder"
         ) from error
     for crash in chosen:
         path = output / file_name(crash)
@@ -133,7 +155,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
 
 
 def _write(output: pathlib.Path, text: str) -> None:
-    """Write all of it or nothing; a device or a pipe is only written to."""
+    """Write the text to stdout, a device or a pipe, or replace a regular file atomically."""
     data = text.encode("utf-8")
     if output == STDOUT:
         click.echo(data, nl=False)
@@ -152,6 +174,6 @@ def _write(output: pathlib.Path, text: str) -> None:
 
 
 def _repository() -> pathlib.Path:
-    """What paths are relative to: the checkout around the working directory, else that."""
+    """Return the root of the enclosing git checkout, or else the working directory."""
     here = pathlib.Path.cwd()
     return next((folder for folder in (here, *here.parents) if (folder / ".git").exists()), here)

@@ -1,4 +1,4 @@
-"""`triage minimize`: the input of a crash made small."""
+"""`triage minimize`: reduces the input of a crash."""
 
 from __future__ import annotations
 
@@ -22,17 +22,31 @@ from fuzzfarm.triage.minimize.jobs import Options, Progress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
 from fuzzfarm.triage.text import replay_command, safe
 
-SAY_EVERY_S = 1.0
+PRINT_EVERY_S = 1.0
 
 
 @click.command("minimize")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="Time limit.")
 @click.option(
-    "--jobs", "--parallel", "parallel", type=int, help="Processes at once (default: the cores)."
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Stop minimizing after this many seconds.",
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--jobs",
+    "--parallel",
+    "parallel",
+    type=int,
+    help="Run this many processes in parallel (default: the number of cores).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
     crash_id: str,
@@ -41,41 +55,45 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Make the input of a crash as small as it can be while it fails the same way.
+    """Reduce a crash's input while it fails in the same way.
 
-    It runs on the version that it was found on. What was reached when the time is up, or at Ctrl-C,
-    is kept, and the next call goes on from there. Exit 1 when the crash does not fail any more.
+    The input runs on the version in which the crash was found. At the time limit or on Ctrl-C, the
+    smallest input so far is saved, and the next call continues from it.
+
+    Exits with code 1 if the crash cannot be reproduced.
     """
     if not 0 < seconds < float("inf"):
         raise FarmError(f"--seconds {seconds:g}: give a number above 0")
     if parallel is not None and parallel < 1:
-        raise FarmError(f"--jobs {parallel}: give a number from 1 up")
+        raise FarmError(f"--jobs {parallel}: give a number of at least 1")
     store = open_home(home or default_root())
     crash = load(store, crash_id)
     options = Options(seconds=seconds)
     if parallel is not None:
         options = Options(seconds=seconds, parallel=parallel)
-    done = minimize_crash(store, discover(), crash, options, _Say(len(crash.data)).progress)
+    done = minimize_crash(
+        store, discover(), crash, options, _ProgressPrinter(len(crash.data)).progress
+    )
     click.echo(json.dumps(_record(done)) if as_json else _line(done, home))
     for other in done.others:
-        click.echo(f"on the way: {other}", err=True)
+        click.echo(f"also found while minimizing: {other}", err=True)
     if done.result.interrupted:
         return INTERRUPTED
     return 0 if done.result.reproducible else 1
 
 
-class _Say:
-    """Progress on stderr: one line a second at most, none when it is quick."""
+class _ProgressPrinter:
+    """A progress printer for stderr: at most one line a second, and none in the first second."""
 
     def __init__(self, size: int) -> None:
         self._size = size
-        self._said_s = time.monotonic()
+        self._printed_s = time.monotonic()
 
     def progress(self, progress: Progress) -> None:
         now_s = time.monotonic()
-        if now_s - self._said_s < SAY_EVERY_S:
+        if now_s - self._printed_s < PRINT_EVERY_S:
             return
-        self._said_s = now_s
+        self._printed_s = now_s
         click.echo(
             f"{self._size} → {len(progress.data)} bytes, {progress.executions:,} executions in "
             f"{progress.seconds:.0f} s",
@@ -87,16 +105,16 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
     crash, result = done.crash, done.result
     how = f"{result.executions:,} executions in {result.seconds:.1f} s"
     if not result.reproducible:
-        other = f" as before, but as {', '.join(done.others)}" if done.others else ""
+        other = f" in the same way, but as {', '.join(done.others)}" if done.others else ""
         return (
             f"{crash.id}  {crash.state}: does not fail{other}: 0 of {result.tries} replays in "
-            f"clean processes; its input stays as it is, {len(crash.data)} bytes; "
-            f"`triage verify {crash.id}` tries again"
+            f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; run "
+            f"`triage verify {crash.id}` to try again"
         )
     if result.interrupted:
-        end = "; interrupted: run it again to go on"
+        end = "; interrupted: run the command again to continue"
     elif not result.complete:
-        end = "; stopped by its time limit: run it again to go on"
+        end = "; stopped at the time limit: run the command again to continue"
     else:
         end = ""
     return (

@@ -1,5 +1,6 @@
-"""Crashes as SARIF 2.1.0, within the limits of GitHub's code scanning: a rule for each check, a
-result for each crash.
+"""Exports crashes as SARIF 2.1.0, within the limits of GitHub code scanning.
+
+Each check becomes a rule, and each crash a result.
 """
 
 from __future__ import annotations
@@ -16,47 +17,58 @@ from typing import Any, Final
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export.entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MAX_RESULTS: Final = 25_000
-"""Results of one run; more make more runs, each a category of its own."""
+"""The most results in one SARIF run.
+
+Further results go into more runs, with separate categories.
+"""
 MAX_FRAMES: Final = 100
-"""Frames of one stack: GitHub takes 10,000 locations of one result, readers fewer."""
+"""The most frames of one stack.
+
+GitHub accepts 10,000 locations, but fewer are readable.
+"""
 MAX_TEXT: Final = 2_000
 MAX_INPUT: Final = 16 * 1024
-"""Bytes of an input that are in the file."""
+"""The size in bytes up to which an input is embedded in the file."""
 _LEVEL: Final = {"fixed": "none", "flaky": "warning"}
 _HELP: Final = {
-    "exception": "An exception that the subject does not document came out of it.",
-    "oracle": "The subject answered, but not as the check demands.",
-    "hang": "The subject used all the CPU time that one input may take.",
-    "memory": "The subject used all the memory that one input may take.",
-    "death": "The process ended natively, which is often a fault in memory safety.",
+    "exception": "The subject (the code under test) raised an exception that the check does "
+    "not allow.",
+    "oracle": "The subject and the check's oracle disagree about a result; either may be wrong.",
+    "hang": "The subject exceeded the CPU time limit for one input.",
+    "memory": "The subject exceeded the memory limit for one input.",
+    "death": "The process crashed or exited, which often indicates a memory-safety bug.",
     "leak": "Memory, file descriptors or threads grow with the number of executions.",
 }
 
 
 def document(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None = None) -> str:
-    """The log file. Paths are below `root` where they can be; `home` is what `--home` was."""
+    """Return the SARIF log, with paths relative to `root` where possible.
+
+    `home` is the value of `--home`, for the replay commands.
+    """
     chunks = [entries[at : at + MAX_RESULTS] for at in range(0, len(entries), MAX_RESULTS)] or [[]]
     runs = [
         _run(chunk, root, home, at if len(chunks) > 1 else None) for at, chunk in enumerate(chunks)
     ]
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": runs}
-    text = json.dumps(log, separators=(",", ":"))  # for programs, and size is limited
+    text = json.dumps(log, separators=(",", ":"))  # compact, because the file size is limited
     return for_json(text, mask if mask(text) != text else None) + "\n"
 
 
 def alerts(
     entries: Sequence[Entry], named: bool, states: Sequence[str]
 ) -> tuple[list[Entry], dict[str, int]]:
-    """The entries that code scanning shall show as open alerts, and how many are left out, by why.
+    """Return the entries to export, and the number of omitted entries for each reason.
 
-    GitHub ignores `kind`, `baselineState` and `suppressions`: each result is an open alert there.
-    So crashes that are fixed or accepted stay out, except when they were asked for: `named` one by
-    one, or the fixed ones by being among the chosen `states`.
+    GitHub ignores `kind`, `baselineState` and `suppressions`, and shows every result as an open
+    alert. Fixed and accepted crashes are therefore omitted unless the user `named` them. Fixed
+    crashes are also kept if `states` includes "fixed".
     """
     shown: list[Entry] = []
     left: dict[str, int] = {}
@@ -88,8 +100,8 @@ def _run(
         "tool": {"driver": driver},
         "columnKind": "unicodeCodePoints",
         "originalUriBaseIds": {
-            "SRCROOT": {"description": {"text": "The repository, or where a package lies."}},
-            "HOME": {"description": {"text": "The home of the farm."}},
+            "SRCROOT": {"description": {"text": "The repository, or a package's install folder."}},
+            "HOME": {"description": {"text": "The state directory of fuzzfarm."}},
         },
         "artifacts": [_artifact(entry) for entry in entries],
         "results": [
@@ -102,14 +114,14 @@ def _run(
 
 
 def _rule(entry: Entry) -> dict[str, Any]:
-    promise = _text(entry.promise) or f"What check {entry.rule} demands."
+    promise = _text(entry.promise) or f"The property that check {entry.rule} tests."
     kinds = "\n".join(f"{kind}: {text}" for kind, text in _HELP.items())
-    again = "Each result names the command that shows it again: fuzz replay CRASH-ID"
+    again = "Each result includes the command that replays it: fuzz replay CRASH-ID"
     return {
         "id": entry.rule,
         "name": "".join(part.capitalize() for part in entry.rule.replace("-", ":").split(":")),
         "shortDescription": {"text": promise},
-        "fullDescription": {"text": f"Check {entry.rule}, by fuzzing: {promise}"},
+        "fullDescription": {"text": f"The fuzzing check {entry.rule} requires: {promise}"},
         "help": {"text": f"{promise}\n\n{kinds}\n\n{again}"},
         "defaultConfiguration": {"level": "error"},
         "properties": {
@@ -131,7 +143,7 @@ def _result(
         "ruleIndex": rule,
         "kind": "pass" if fixed else "fail",
         "level": _LEVEL.get(crash.state, "error"),
-        "message": {"text": _message(entry, home)},
+        "message": {"text": _message(entry, root, home)},
         "locations": [_at(where, root) if where else _at_input(entry, at)],
         "partialFingerprints": {
             f"fuzzfarm/v{crash.fingerprint_version}": _text(crash.fingerprint),
@@ -165,14 +177,15 @@ def _result(
     return result
 
 
-def _message(entry: Entry, home: pathlib.Path | None) -> str:
+def _message(entry: Entry, root: pathlib.Path, home: pathlib.Path | None) -> str:
     crash = entry.crash
     versions = f" {', '.join(crash.versions)}" if crash.versions else ""
     lines = [
         f"{crash.title}.",
-        f"{crash.kind} in {crash.package}{versions}, state {crash.state}, {crash.id}, "
-        f"{crash.example.size_bytes} bytes of input.",
-        f"See it again with: {replay_command(crash, home)}",
+        *finding.explanation(entry, root, with_input=not crash.example.has_secret),
+        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {crash.package}{versions}, "
+        f"with {crash.example.size_bytes} bytes of input.",
+        f"Replay it with: {replay_command(crash, home)}",
     ]
     return "\n".join(map(_text, lines))
 
@@ -197,25 +210,25 @@ def _properties(entry: Entry) -> dict[str, Any]:
 
 
 def _stacks(failure: Failure, root: pathlib.Path) -> Iterator[dict[str, Any]]:
-    """Stacks, one for each exception of the chain and of a group, the innermost call first."""
-    told: list[dict[str, Any]] = []
+    """Yield a stack for each chained or grouped exception, with the innermost frame first."""
+    yielded: list[dict[str, Any]] = []
     for link in (failure, *failure.chain, *failure.members):
         if link.frames:
             frames = [{"location": _at(frame, root)} for frame in _shown(link.frames)[::-1]]
-            said = f"{link.type}: {link.message}" if link.message else link.type
-            stack = {"message": {"text": _text(said)}, "frames": frames}
-            if stack not in told:  # the schema wants each once
-                told.append(stack)
+            text = f"{link.type}: {link.message}" if link.message else link.type
+            stack = {"message": {"text": _text(text)}, "frames": frames}
+            if stack not in yielded:  # the schema requires unique stacks
+                yielded.append(stack)
                 yield stack
 
 
 def _flow(failure: Failure, root: pathlib.Path) -> list[dict[str, Any]]:
-    """The way from the check to the failure, as steps that are named."""
+    """Return the calls from the check to the failure as the steps of a SARIF code flow."""
     steps = []
     for frame in _shown(failure.frames):
-        place = _at(frame, root)
-        name = place.pop("logicalLocations")[0]["fullyQualifiedName"]
-        steps.append({"location": {**place, "message": {"text": name}}})
+        location = _at(frame, root)
+        name = location.pop("logicalLocations")[0]["fullyQualifiedName"]
+        steps.append({"location": {**location, "message": {"text": name}}})
     return steps
 
 
@@ -236,7 +249,7 @@ def _at(frame: Frame, root: pathlib.Path) -> dict[str, Any]:
 
 
 def _at_input(entry: Entry, at: int) -> dict[str, Any]:
-    """GitHub wants a place for everything; a death without a stack has only its input."""
+    """Return the input file as the location of a crash without a stack; GitHub requires one."""
     region = {"startLine": 1}
     return {"physicalLocation": {"artifactLocation": _input_location(entry, at), "region": region}}
 
@@ -260,15 +273,15 @@ def _artifact(entry: Entry) -> dict[str, Any]:
 
 
 def _text(text: str) -> str:
-    """Text without what could harm a terminal or a page, of a length that can be read."""
-    shown = safe(mask(text), keep="\n").replace("](", "] (")  # or it is a link
+    """Return the text masked, escaped for terminals and web pages, and cut to `MAX_TEXT`."""
+    shown = safe(mask(text), keep="\n").replace("](", "] (")  # prevents Markdown links
     return shown if len(shown) <= MAX_TEXT else f"{shown[: MAX_TEXT - 1]}…"
 
 
 def _quoted(path: str) -> str:
     try:
         data = path.encode("utf-8", "surrogateescape")
-    except UnicodeEncodeError:  # half a letter, as only a damaged name has it
+    except UnicodeEncodeError:  # a lone surrogate in a damaged name
         data = path.encode("utf-8", "backslashreplace")
     return urllib.parse.quote(data, safe="/._-~")
 
@@ -282,5 +295,5 @@ def _uri(text: str) -> str:
 def _moment(time_s: float) -> str:
     try:
         return f"{datetime.datetime.fromtimestamp(time_s, datetime.UTC):%Y-%m-%dT%H:%M:%SZ}"
-    except (ValueError, OverflowError, OSError):  # a clock may be anything
+    except (ValueError, OverflowError, OSError):  # the stored time may be out of range
         return ""

@@ -1,7 +1,7 @@
-"""Atheris through `fuzz_one_input`, as its documentation and that of Hypothesis say.
+"""Runs a case with atheris through `fuzz_one_input`, as atheris and Hypothesis document it.
 
-The instrumentation is ours, which covers the same modules as on our side: atheris' own covers
-whole top-level packages.
+It uses fuzzfarm's instrumentation so that both tools cover the same modules. The instrumentation of
+atheris would cover whole top-level packages.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from fuzzfarm.reports.bench.choices import referee
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Fuzz the case until the referee exits the process."""
     import atheris
     from hypothesis import HealthCheck
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     import_hook.install(watcher.case.instrument)
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
-    atheris.Setup(["atheris", f"-seed={told.seed}"], test.hypothesis.fuzz_one_input)
+    atheris.Setup(["atheris", f"-seed={run_spec.seed}"], test.hypothesis.fuzz_one_input)
     atheris.Fuzz()
     return 0
 
