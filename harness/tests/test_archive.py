@@ -174,7 +174,7 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
     record = json.loads(said.out)
     assert code == record["exit_code"] == exit_status.SHRUNK == 4
     assert [line for line in said.err.splitlines() if first.name[:12] in line] == record["problems"]
-    assert f"{record['expected']} inputs were expected, {record['restored']} came" in said.err
+    assert f"only {record['restored']} of {record['expected']} inputs were restored" in said.err
     assert record["expected"] == 120
     assert 20 <= record["restored"] < 120
     assert record["restored"] + record["lost"] + record["shrunk"] == 120
@@ -268,13 +268,13 @@ def test_a_corpus_that_did_not_come_back_is_an_alarm(
     options = ["--home", str(place.parent / "new")]
     assert exit_status.run(fuzz, ["corpus", "pull", str(place), *options]) == 4
     alarm = capsys.readouterr().err.splitlines()[-1]
-    assert ("10 inputs were expected, 0 came" in alarm) == (loss == "shrunk")
+    assert ("only 0 of 10 inputs were restored" in alarm) == (loss == "shrunk")
     assert exit_status.run(fuzz, ["corpus", "pull", str(place), *options, "--first"]) == (
         4 if loss == "shrunk" else 0
     )
     capsys.readouterr()
     assert exit_status.run(fuzz, ["corpus", "pull", str(place), str(spare), *options]) == 0
-    assert capsys.readouterr().out == f"{spare}: 10 inputs, 10 of them new here\n"
+    assert capsys.readouterr().out == f"{spare}: restored 10 inputs, 10 of them new\n"
 
 
 def test_a_damaged_input_does_not_travel(home: Home, place: pathlib.Path) -> None:
@@ -332,11 +332,11 @@ def test_a_missing_package_is_named(
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["pull", "gs://bucket/x"], "a place is a folder, or s3://BUCKET/PREFIX"),
-        (["pull", ""], "a place is a folder"),
-        (["pull", "s3://"], "names no bucket"),
+        (["pull", "gs://bucket/x"], "a corpus remote must be a folder or s3://BUCKET/PREFIX"),
+        (["pull", ""], "a corpus remote must be a folder"),
+        (["pull", "s3://"], "has no bucket name"),
         (["push", "s3://bucket/x"], "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"),
-        (["pull", "{home}"], "is a home, not a place for packs: fuzz corpus merge"),
+        (["pull", "{home}"], "is a state directory, not a corpus remote: use `fuzz corpus merge"),
         (["push", "/proc/x"], "No such file or directory"),
     ],
     ids=str,

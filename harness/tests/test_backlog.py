@@ -219,7 +219,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     found, needed = {data[-3:] for data in left if b" n" in data}, needed_ends()
     assert needed <= found <= {*needed, b"n%02d" % NEEDS}, "a mutation may reach the last branch"
     assert len([data for data in left if re.fullmatch(rb"stored \w+", data)]) <= 1
-    assert re.search(r"corpus made smaller: \d+ of \d+ removed", told)
+    assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", told)
 
 
 def test_a_killed_run_is_gone_on_with(backlog: Backlog) -> None:
@@ -308,7 +308,7 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     process = backlog.start()
     reach(process, lambda: not (backlog.folder / name).exists())
     told = stop(process)
-    assert f"{name}: its content does not fit its name; set aside" in told
+    assert f"{name}: its content does not match the hash in its name; moved to" in told
     assert name_of(b"stored rotten") not in backlog.runs()
 
 

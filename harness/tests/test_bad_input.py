@@ -41,8 +41,8 @@ MISTAKES: list[tuple[list[str], int, list[str]]] = [
     (["run", "clean", "--seconds", "0.1"], 2, ["--seconds 0.1", "at least"]),
     (["run", "clean", "--minutes", "1s"], 2, ["--minutes 1s", "at least 3 seconds"]),
     (["run", "clean", "--minutes", "1", "--seconds", "5"], 2, ["--minutes", "--seconds"]),
-    (["run", "clean", "--jobs", "0"], 2, ["--jobs 0", "1 up"]),
-    (["run", "clean", "--jobs", "-3"], 2, ["--jobs -3", "1 up"]),
+    (["run", "clean", "--jobs", "0"], 2, ["--jobs 0", "1 or more"]),
+    (["run", "clean", "--jobs", "-3"], 2, ["--jobs -3", "1 or more"]),
     (["run", "clean", "--seeds", "/proc/version"], 2, ["/proc/version", "folder"]),
     (["run", "clean", "--seeds", "absent"], 2, ["absent", "folder"]),
     (["run", "clean", "--home", "/proc/x"], 2, ["/proc/x", "--home DIR"]),
@@ -105,7 +105,7 @@ REFUSED = [
     ("needs_absent", 3, ["absent_package_q", "pip install absent_package_q"]),
     ("mutator_raises", 2, ["ZeroDivisionError: a mutator of the user", "mutator:mutate"]),
     ("mutator_long", 2, ["1000 bytes", "max_size", "mutator:mutate"]),
-    ("mutator_wrong", 2, ["NoneType", "return bytes", "mutator:mutate"]),
+    ("mutator_wrong", 2, ["NoneType", "instead of bytes", "mutator:mutate"]),
 ]
 
 

@@ -138,8 +138,8 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
 @pytest.mark.parametrize(
     ("selection", "engine", "why"),
     [
-        ("deep:nested", "atheris", "it has no bytes; leave --engine out for choices"),
-        ("canary", "choices", "it offers no strategy; leave --engine out for atheris"),
+        ("deep:nested", "atheris", "not bytes; omit --engine to use the choices engine"),
+        ("canary", "choices", "has no Hypothesis strategy; omit --engine to use the atheris engine"),
     ],
 )
 def test_an_engine_that_cannot_drive_a_check_is_refused(

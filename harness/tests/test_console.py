@@ -83,8 +83,8 @@ def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
     assert progress.endswith("s left")
     assert noticed == f"{JOB}: {long}"
     assert captured.out.splitlines() == [
-        "1 of 2 jobs had no turn: kv:other; all need about 146 s",
-        "0 new crashes, 0 known; 61.0 s, ended by its budget",
+        "1 of 2 jobs did not start in time: kv:other; running all of them takes about 146 s",
+        "0 new crashes, 0 known; stopped after 61.0 s because the time budget was used up",
     ]
 
 
@@ -119,7 +119,7 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
     assert captured.out.splitlines() == [
         *lines,
         "",
-        "1 new crash, 1 known, 2 flaky; 61.0 s, ended by its budget",
+        "1 new crash, 1 known, 2 flaky; stopped after 61.0 s because the time budget was used up",
     ]
 
 
@@ -137,7 +137,7 @@ def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixtu
         "crash-2  new, confirmed 1/1",
         "  KeyError in c.d",
         "  c/d.py:9",
-        "  a bug of c 2.0: your installation is fine",
+        "  a bug in c 2.0, not a problem with your installation",
         "  test case:",
         "    f(n=1)",
         "    g()",
@@ -167,13 +167,13 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     captured = capsys.readouterr()
     assert captured.out.splitlines() == [
         f"{JOB}: 12,345 executions in 10.0 s (50% of the time), 1,234/s",
-        "  reached 41 branches, kept 17 inputs; slowest < 40 ms; 1 restart",
-        "  one more hour would reach something new with a chance of 25%",
+        "  reached 41 branches, kept 17 inputs; slowest execution < 40 ms; 1 restart",
+        "  one more hour has a 25% chance of finding new coverage",
         "kv:other: 0 executions in 0.0 s (0% of the time), 0/s",
-        "  reached 0 branches, kept 0 inputs; slowest < 40 ms",
-        "  nothing was tried: not ready after 0 s; give it more time",
+        "  reached 0 branches, kept 0 inputs; slowest execution < 40 ms",
+        "  no input was run: the worker was still starting after 0 s; give it more time",
         "kv:third: did not run: needs module absent",
-        "0 new crashes, 0 known; 61.0 s, ended by its budget",
+        "0 new crashes, 0 known; stopped after 61.0 s because the time budget was used up",
     ]
     assert f"{JOB}: worker 5 ended (SIGSEGV); restarted" in captured.err
     assert captured.err.count("cannot run: needs module absent") == 1
@@ -182,16 +182,16 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
 @pytest.mark.parametrize(
     ("reason", "words"),
     [
-        ("budget", "its budget"),
-        ("interrupted", "interruption"),
-        ("nothing-left", "having nothing left to run"),
-        ("broke: KeyError", "a bug of the farm (broke: KeyError)"),
+        ("budget", "the time budget was used up"),
+        ("interrupted", "the run was interrupted"),
+        ("nothing-left", "nothing was left to run"),
+        ("broke: KeyError", "fuzzfarm hit an internal error (broke: KeyError)"),
     ],
 )
 def test_reasons(capsys: pytest.CaptureFixture[str], reason: str, words: str) -> None:
     """The last line says in words why the run ended."""
     hear([finished(reason)])
-    assert capsys.readouterr().out.endswith(f"ended by {words}\n")
+    assert capsys.readouterr().out.endswith(f"because {words}\n")
 
 
 def test_many_deaths_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
@@ -258,7 +258,7 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
     assert "\x1b[" in shown, "it is redrawn in place"
     assert shown.rindex("\x1b[?25h") > shown.index("\x1b[?25l"), "the cursor is given back"
     assert "12,345" not in stdout.decode()
-    assert stdout.decode().endswith("ended by interruption\n")
+    assert stdout.decode().endswith("because the run was interrupted\n")
 
 
 def read_until(fd: int, enough: object) -> str:

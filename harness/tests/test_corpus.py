@@ -150,7 +150,7 @@ def test_a_truncated_file_is_set_aside_once_settled(store: Corpus, way: str) -> 
     else:
         adopted = store.adopt(["a"], settled=way == "settled")
     assert adopted.kept == ()
-    assert "does not fit its name" in adopted.problems[0]
+    assert "does not match the hash in its name" in adopted.problems[0]
     assert names(store) == set()
     assert everything(store) == [b"who"]
 
@@ -188,7 +188,7 @@ def test_what_cannot_be_set_aside_is_still_told(store: Corpus) -> None:
     (aside(store) / ("x" * 255)).mkdir()  # the next name would be longer than names may be
     problems = store.adopt(["one"]).problems
     assert len(problems) == 2
-    assert sum("could not be set aside" in problem for problem in problems) == 1
+    assert sum("could not be moved aside" in problem for problem in problems) == 1
 
 
 def test_what_a_worker_found_is_needed_by_its_subject_and_claimed_for_others(
@@ -276,7 +276,7 @@ def test_what_a_killed_run_left_is_taken_in(store: Corpus, tmp_path: Path) -> No
     last = corpus_at(tmp_path, "last")
     adopted = last.prepare(["mine"])
     assert adopted.kept == ((sha256(b"left"), 4),)
-    assert "does not fit its name" in adopted.problems[0]
+    assert "does not match the hash in its name" in adopted.problems[0]
     assert everything(last) == [b"left", b"who"]
     assert not box.exists()
 

@@ -157,7 +157,7 @@ def test_an_empty_store_says_so(home: Home) -> None:
     """No crash is an answer, with the next step."""
     assert list(crashes.crashes(home)) == []
     assert list(crashes.crashes(Home(home.root / "none"))) == []
-    with pytest.raises(FarmError, match="`fuzz run` finds crashes"):
+    with pytest.raises(FarmError, match="find some with `fuzz run`"):
         load(home, "1")
 
 
@@ -215,7 +215,7 @@ def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
     BREAKS[how](folder)
     left = contents(folder)
     if how in ("another format", "of a newer farm"):
-        with pytest.raises(FarmError, match="a newer farm"):
+        with pytest.raises(FarmError, match="a newer fuzzfarm"):
             record(home, seen(b"x"))
         assert left == contents(folder)
         return

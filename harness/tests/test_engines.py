@@ -60,7 +60,7 @@ def test_a_new_engine_gets_run_replay_and_minimize(tmp_path):
     assert minimized.code == 0, minimized.stderr
     assert (farm.home / "crashes" / crash["id"] / "input").read_bytes() == b"a!"
     assert (
-        "an input of another program"
+        "an input for an external program"
         in farm.triage("export", crash["id"], "--format", "pytest").stderr
     )
 

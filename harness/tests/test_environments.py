@@ -150,7 +150,7 @@ def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -
     """Whatever made the installer choose it."""
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
-        MissingError, match=rf"asked for sqlparse=={PINNED}, and uv installed 0.5.1"
+        MissingError, match=rf"asked for sqlparse=={PINNED}, but uv installed 0.5.1"
     ):
         environments.keep(tmp_path / "env", recipe, ())
     assert not (tmp_path / "env").exists()

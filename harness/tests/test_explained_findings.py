@@ -83,4 +83,4 @@ def test_only_an_exception_or_a_crash_is_called_a_bug(kind, is_bug):
     found = CrashTold("crash-1", "title", "", "", "redis 8", (), 1, "fuzz replay", kind=kind)
     text = "\n".join(lines(found, "new"))
     assert "redis 8" in text
-    assert ("a bug of" in text) == is_bug
+    assert ("a bug in" in text) == is_bug

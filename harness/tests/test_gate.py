@@ -87,7 +87,7 @@ def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
     assert runs[0] == runs[1]
     stdout, seen = runs[0]
     assert "noted: runs: it uses examples/noted/subject.py, which changed" in stdout
-    assert "other: does not run: it does not use the changed file" in stdout
+    assert "other: not fuzzed, because it does not use the changed file" in stdout
     assert seen.count(b"\n") >= 3000
     assert stored.hex().encode() in seen.splitlines()
     assert [path.name for path in kept.iterdir()] == [hashlib.sha256(stored).hexdigest()]
@@ -107,7 +107,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     assert f"{crash}  new, confirmed 5/5" in done.stdout
     assert crash in junit.read_text(encoding="utf-8")
     assert "failed: 1 new crash, 0 known" in done.stdout
-    assert "does not repeat, and fails nothing" in done.stderr
+    assert "flaky, so it does not fail the gate" in done.stderr
     replay = next(line for line in done.stdout.splitlines() if "fuzz replay" in line)
     assert farm.fuzz(*replay.split()[1:]).code == 1
     assert farm.crashes == {}
@@ -126,7 +126,7 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
     _change(farm, "README.md")
     clean = farm.fuzz("gate", "--base", "HEAD")
     assert clean.code == 0, clean.stderr
-    assert "failing: does not run" in clean.stdout
+    assert "failing: not fuzzed" in clean.stdout
     assert "executions" not in clean.stdout
     kept = farm.project / "examples" / "failing" / "corpus" / "regressions" / "read"
     kept.mkdir(parents=True)
@@ -136,7 +136,7 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
     _change(farm, "README.md")
     done = farm.fuzz("gate", "--base", "HEAD")
     assert done.code == 1, done.stderr
-    assert "failing: does not run" in done.stdout
+    assert "failing: not fuzzed" in done.stdout
 
 
 def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
@@ -144,14 +144,14 @@ def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
     farm = _farm(tmp_path, failing=Example(FAILING))
     done = farm.fuzz("gate", "--minutes", "0.01")
     assert done.code == 3, done.stderr
-    assert "no verdict: it took too long" in done.stdout
+    assert "no verdict: the time limit was reached" in done.stdout
 
 
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
         (("--base", "nowhere"), "--base nowhere: this repository has no such commit"),
-        (("--executions", "0"), "--executions 0: give a number from 1 up"),
+        (("--executions", "0"), "--executions 0: give a number of 1 or more"),
         (("--minutes", "0"), "--minutes 0: give a time above 0"),
         (("nothing",), "unknown target 'nothing'"),
     ],

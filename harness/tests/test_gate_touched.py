@@ -153,7 +153,7 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
         assert found.base.startswith(base)
         assert [file.name for file in found.files] == ["new", "würde \n"]
     assert "does not have" in changes(here, None, {"GITHUB_BASE_REF": "other"}).unknown
-    with pytest.raises(FarmError, match="no such commit"):
+    with pytest.raises(FarmError, match="this commit does not exist here"):
         changes(here, "other", {})
 
     git(tmp_path, "clone", "--quiet", "--depth", "1", f"file://{there}", str(shallow))

@@ -152,27 +152,27 @@ def test_a_table_written_inline_is_not_appended_to(tmp_path: pathlib.Path) -> No
 @pytest.mark.parametrize("name", ["9x", "Cron", "a-b", "class", "tests", "corpus", "../x", ""])
 def test_a_name_that_cannot_be_is_refused(tmp_path: pathlib.Path, name: str) -> None:
     """Nothing is written."""
-    assert "cannot name a target" in refusal("--", name)
+    assert "is not a valid target name" in refusal("--", name)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("package", ["../x", "/x", "a-b", ".", "src", "fuzzfarm", "json", "x/9"])
 def test_a_package_that_cannot_be_is_refused(tmp_path: pathlib.Path, package: str) -> None:
     """Nothing is written outside of the project, nor over modules that others need."""
-    assert "cannot hold targets" in refusal("cron", "--package", package)
+    assert "cannot be used for targets" in refusal("cron", "--package", package)
     assert list(tmp_path.iterdir()) == []
 
 
 def test_nothing_is_overwritten(tmp_path: pathlib.Path) -> None:
     """Neither a target, nor a folder, nor what stands in the way."""
-    assert "there is a target 'canary' already" in refusal("canary")
+    assert "the target 'canary' already exists" in refusal("canary")
     new("cron")
-    assert "there is a target 'cron' already" in refusal("cron")
+    assert "the target 'cron' already exists" in refusal("cron")
     (tmp_path / "fuzz_targets" / "jobs").mkdir()
-    assert "exists already" in refusal("jobs")
+    assert "already exists: choose another name, or remove it" in refusal("jobs")
     (tmp_path / "file").write_text("", encoding="utf-8")
     assert "is a file" in refusal("jobs", "--package", "file")
     (tmp_path / "inner").mkdir()
     (tmp_path / "inner" / "__init__.py").write_text("TARGET = 1\n", encoding="utf-8")
-    assert "is a target itself" in refusal("jobs", "--package", "inner")
+    assert "is itself a target" in refusal("jobs", "--package", "inner")
     assert "lies in the package inner" in refusal("jobs", "--package", "inner/deep")

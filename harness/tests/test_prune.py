@@ -125,7 +125,7 @@ def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture
     good, empty = open_home(tmp_path / "good"), tmp_path / "empty"
     stock(good, PARSE, some(1, 1))
     empty.mkdir()
-    for wrong, said in ((empty, "is no home"), (tmp_path / "gone", "cannot be read")):
+    for wrong, said in ((empty, "is not a state directory"), (tmp_path / "gone", "cannot be read")):
         new = ["--home", str(tmp_path / "new")]
         assert exit_status.run(fuzz, ["corpus", "merge", str(good.root), str(wrong), *new]) == 2
         (line,) = capsys.readouterr().err.splitlines()

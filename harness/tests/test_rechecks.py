@@ -57,7 +57,7 @@ def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
     done = rows.fuzz("run", "rows", "--executions", "30")
     assert done.code == 1
     assert " regressed, confirmed " in done.stdout
-    assert "0 new crashes, 1 known, 1 of them back; " in done.stdout
+    assert "0 new crashes, 1 known, 1 of them regressed; " in done.stdout
     assert state(rows) == "regressed"
 
 
@@ -89,7 +89,7 @@ def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
     assert run(rows, "--fail-on", "nothing") == 0
     done = rows.fuzz("run", "rows", "--executions", "30", "--fail-on", "old")
     assert done.code == 2
-    assert "new, regressed, known, and nothing" in done.line
+    assert "new, regressed, known, or the word 'nothing'" in done.line
 
 
 def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None:

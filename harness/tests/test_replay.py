@@ -69,7 +69,7 @@ def test_a_prefix_names_a_crash_and_another_selection_may_be_given(found: Farm) 
     (crash,) = found.crashes
     done = found.fuzz("replay", crash[:9], "once")
     assert done.code == 1
-    assert "fails the same way as stored" in done.stdout
+    assert "this failure matches the stored crash" in done.stdout
     assert "KeyError" in done.stdout
     clean = found.fuzz("replay", crash, "clean")
     assert clean.code == 0
@@ -89,7 +89,7 @@ def test_a_fixed_or_otherwise_broken_subject_is_told_apart(found: Farm) -> None:
     finally:
         code.write_text(before, encoding="utf-8")
     assert other.code == 1
-    assert "fails in ANOTHER way than stored" in other.stdout
+    assert "this failure DIFFERS from the stored crash" in other.stdout
     assert fixed.code == 0
     assert "did not fail" in fixed.stdout
 
@@ -130,7 +130,7 @@ def test_a_native_death_for_want_of_memory_is_no_bug_of_its_own(
     done = farm.fuzz("replay", str(file), "unchecked")
     assert done.code == 1, done.stderr
     assert "with 1 bytes: memory: SIGSEGV in " in done.stdout
-    assert "With more memory than the limit it does not end like this." in done.stdout
+    assert "This crash does not occur without the memory limit." in done.stdout
 
 
 def test_a_signal_that_the_subject_handles_is_no_death(farm: Farm, tmp_path: pathlib.Path) -> None:

@@ -118,7 +118,7 @@ def test_decisions_are_kept_in_a_file(tmp_path: Path) -> None:
 def test_a_file_that_makes_no_sense_is_named(tmp_path: Path, text: str) -> None:
     """Nothing is guessed: a decision that is overlooked would file issues."""
     (tmp_path / rulings.FILE).write_text(text)
-    with pytest.raises(FarmError, match="cannot be understood"):
+    with pytest.raises(FarmError, match="is invalid: "):
         rulings.read(tmp_path)
 
 

@@ -169,7 +169,7 @@ def test_a_run_that_tried_nothing_is_no_success(farm: Farm) -> None:
     """A subject that takes longer than the budget to import: one line says what to do."""
     done = farm.fuzz("run", "never_ready", "--seconds", "3", "--jobs", "1")
     assert done.code == 3, done.stdout
-    assert re.search(r"nothing was tried: not ready after \d s; give it more time", done.stdout)
+    assert re.search(r"no input was run: the worker was still starting after \d s; give it more time", done.stdout)
 
 
 def test_events_go_to_stdout_for_programs(farm: Farm) -> None:

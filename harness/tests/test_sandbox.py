@@ -122,7 +122,7 @@ def test_an_error_from_the_sandbox_is_no_crash_and_a_mostly_blocked_job_does_not
     (project.folder / "input").write_bytes(SEED)
     replayed = project.command("replay", "input", "mine")
     assert replayed.returncode == 3
-    assert "the input did not run to its end" in replayed.stderr
+    assert "the input did not run to completion" in replayed.stderr
     assert notes(project) == "precious"
 
 

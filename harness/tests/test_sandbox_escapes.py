@@ -97,7 +97,7 @@ def test_only_landlock_blocks_native_code_and_subprocesses(attacked):
         assert run.of("AttemptBlocked", "sqlite")[0]["setting"] == 'write = ["sqlite"]'
         (crash,) = run.of("CrashFound")  # only os.open turns the kernel's denial into an exception
         assert crash["job"] == "mine:openat@own"
-        assert "may come from the sandbox" in blocked.doubt(from_json(json.dumps(crash)).event)
+        assert "may be caused by the sandbox" in blocked.doubt(from_json(json.dumps(crash)).event)
 
 
 REMOTE = "192.0.2.1"

@@ -63,7 +63,7 @@ def test_scenarios_run_once_and_end_the_run(farm: Farm) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", "0.5")
     assert done.code == 0, done.stdout + done.stderr
     assert "calm: 1 execution in 0.0 s; 50 drops" in done.stdout
-    assert "ended by having nothing left to run" in done.stdout
+    assert "because nothing was left to run" in done.stdout
     assert [test["test"] for test in farm.said("SuiteTestFinished")] == ["calm", "stormy"]
 
 

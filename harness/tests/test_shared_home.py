@@ -108,7 +108,7 @@ def test_a_second_gate_is_refused_and_does_not_disturb_the_first(tmp_path, monke
 
     at_each_line(race, tmp_path)
     assert refused
-    assert all(line.startswith("another fuzz gate works on") for line in refused)
+    assert all(line.startswith("another fuzz gate is using") for line in refused)
 
 
 def test_a_gate_whose_folder_cannot_be_made_says_why(tmp_path):

@@ -40,8 +40,8 @@ LEFT_OUT = {
     "test_skipped": "skipped: not today",
     "test_with_a_broken_fixture": "setup failed: no such device",
     "test_with_a_fixture_that_leaves": "setup failed: no database",
-    "test_with_a_fixture_that_dies": "has no more turns: it ended 5 processes",
-    "test_dies": "has no more turns: it ended 5 processes",
+    "test_with_a_fixture_that_dies": "stopped after killing 5 worker processes",
+    "test_dies": "stopped after killing 5 worker processes",
 }
 
 
@@ -138,7 +138,7 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
     for test in FAILING.keys() - LEFT_OUT.keys():
         assert told[test].endswith("fails in 1 way"), told
     assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", told["test_holds"])
-    assert told["test_of_nothing"].endswith("refuse every test case")
+    assert told["test_of_nothing"].endswith("rejected every test case")
     idle = sum(not re.match(r"[\d,]+ executions", line) for line in told.values())
     assert f"\n{idle} of {len(told)} tests ran no test case\n" in done.stdout
 

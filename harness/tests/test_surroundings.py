@@ -24,7 +24,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     file.write_text(file.read_text().replace('"format": 2', '"format": 3'))
     before = contents(farm.home / "crashes")
     for done in (farm.fuzz(*BRIEF), farm.triage("list")):
-        assert (done.code, "a newer farm" in done.line) == (2, True)
+        assert (done.code, "a newer fuzzfarm" in done.line) == (2, True)
     assert contents(farm.home / "crashes") == before
     file.write_text("{")
     # With its input among the seeds, the crash comes again whatever the mutations do.
@@ -34,7 +34,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
         *(*RUN, "--minutes", "4", "--seeds", str(tmp_path / "seeds")),
         until=(farm.home / "set-aside" / "crashes" / file.parent.name).exists,
     )
-    assert "it stays as it is" in done.stderr
+    assert "it was left unchanged" in done.stderr
     assert file.read_text() == "{"
     assert farm.triage("export", "--format", "json").code == 2
     file.parent.rename(farm.home / "elsewhere")

@@ -73,7 +73,7 @@ def test_a_native_death_is_a_crash_and_the_run_goes_on(farm: Farm) -> None:
     again = farm.fuzz("replay", crash)
     assert again.code == 1
     assert "SIGSEGV" in again.stdout
-    assert "fails the same way as stored" in again.stdout
+    assert "this failure matches the stored crash" in again.stdout
 
 
 def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
@@ -87,7 +87,7 @@ def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm)
     ]
     for crash, record in farm.crashes.items():
         assert record["example"]["failed"] == 1
-        assert "fails the same way as stored" in farm.fuzz("replay", crash).stdout
+        assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout
 
 
 def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> None:

@@ -54,7 +54,7 @@ def test_branches_and_comparisons_are_seen_without_atheris(tmp_path: pathlib.Pat
     )
     if not hasattr(sys, "monitoring"):
         assert (done.returncode, done.stderr.count("\n")) == (1, 1), done.stderr
-        assert "needs atheris, or Python 3.12" in done.stderr
+        assert "needs either atheris or Python 3.12" in done.stderr
         return
     assert done.returncode == 0, done.stderr
     one, two, nine, many, after = json.loads(done.stdout)
