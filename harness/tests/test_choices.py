@@ -105,7 +105,7 @@ def test_what_names_nothing_is_refused_in_one_line(farm: Farm) -> None:
     """A strategy that raises is the user's to correct."""
     done = farm.fuzz("run", "deep:broken", "--executions", "1")
     assert done.code == 2
-    assert "mine.deep.checks:broken raises ValueError: no strategy today" in done.stderr
+    assert "mine.deep.checks:broken raised ValueError: no strategy today" in done.stderr
 
 
 def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) -> None:
@@ -139,7 +139,11 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
     ("selection", "engine", "why"),
     [
         ("deep:nested", "atheris", "not bytes; omit --engine to use the choices engine"),
-        ("canary", "choices", "has no Hypothesis strategy; omit --engine to use the atheris engine"),
+        (
+            "canary",
+            "choices",
+            "has no Hypothesis strategy; omit --engine to use the atheris engine",
+        ),
     ],
 )
 def test_an_engine_that_cannot_drive_a_check_is_refused(

@@ -194,6 +194,14 @@ def test_reasons(capsys: pytest.CaptureFixture[str], reason: str, words: str) ->
     assert capsys.readouterr().out.endswith(f"because {words}\n")
 
 
+def test_a_gate_out_of_time_is_not_called_a_bug(capsys: pytest.CaptureFixture[str]) -> None:
+    """The summary names the time limit as the cause, instead of an internal error."""
+    hear([finished("late")])
+    assert capsys.readouterr().out.splitlines()[-1] == (
+        "0 new crashes, 0 known; stopped after 61.0 s because the gate reached its time limit"
+    )
+
+
 def test_many_deaths_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
     """A job whose workers die all the time does not fill the log."""
     hear([WorkerDied(number, "SIGSEGV", None) for number in range(50)] + [END, finished()])

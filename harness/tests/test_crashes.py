@@ -146,10 +146,10 @@ def test_any_unique_prefix_names_a_crash(home: Home) -> None:
         for digit in "0123456789abcdef"
         if sum(crash.id.startswith(f"crash-{digit}") for crash in known) > 1
     )
-    with pytest.raises(FarmError, match=f"could be any of crash-{doubled}"):
+    with pytest.raises(FarmError, match=f"matches several crashes: crash-{doubled}"):
         load(home, doubled)
     for nonsense in ("crash-zzz", "", "crash-", "../..", "*"):
-        with pytest.raises(FarmError, match=r"nearest are crash-"):
+        with pytest.raises(FarmError, match=r"the closest IDs are crash-"):
             load(home, nonsense)
 
 

@@ -126,7 +126,10 @@ def test_a_gate_gives_the_same_result_each_time(tmp_path: pathlib.Path) -> None:
 @pytest.mark.nightly
 @pytest.mark.parametrize(
     ("effect", "reason"),
-    [("os.abort()", "the worker crashed (SIGABRT)"), ("while True: pass", "reached the time limit")],
+    [
+        ("os.abort()", "the worker crashed (SIGABRT)"),
+        ("while True: pass", "reached the time limit"),
+    ],
 )
 def test_deaths_and_hangs_are_diagnosed_too(
     tmp_path: pathlib.Path, effect: str, reason: str

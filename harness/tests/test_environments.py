@@ -240,7 +240,7 @@ def test_a_name_tells_what_is_inside() -> None:
 
 def test_a_malformed_range_is_told() -> None:
     """Of the pins that a subject declares."""
-    with pytest.raises(FarmError, match="'old' is no version range"):
+    with pytest.raises(FarmError, match="'old' is not a version range"):
         environments.wanted_requirements(subject("a", (), {"old": ("b",)}), "4", ())
 
 

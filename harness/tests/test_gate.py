@@ -150,9 +150,9 @@ def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
-        (("--base", "nowhere"), "--base nowhere: this repository has no such commit"),
+        (("--base", "nowhere"), "--base nowhere: this commit does not exist here"),
         (("--executions", "0"), "--executions 0: give a number of 1 or more"),
-        (("--minutes", "0"), "--minutes 0: give a time above 0"),
+        (("--minutes", "0"), "--minutes 0: give a duration above 0"),
         (("nothing",), "unknown target 'nothing'"),
     ],
 )

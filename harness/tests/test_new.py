@@ -175,4 +175,4 @@ def test_nothing_is_overwritten(tmp_path: pathlib.Path) -> None:
     (tmp_path / "inner").mkdir()
     (tmp_path / "inner" / "__init__.py").write_text("TARGET = 1\n", encoding="utf-8")
     assert "is itself a target" in refusal("jobs", "--package", "inner")
-    assert "lies in the package inner" in refusal("jobs", "--package", "inner/deep")
+    assert "is inside the package inner" in refusal("jobs", "--package", "inner/deep")

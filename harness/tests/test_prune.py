@@ -15,6 +15,7 @@ from fuzzfarm.harness.archive.prune import prune
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.tests import projects
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, sha256, some, stock
 
@@ -117,7 +118,7 @@ def test_merge_brings_all_homes_together(
     assert [told["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
     assert set(told["hiredis"].values()) == {NEEDED}
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0
-    assert "0 new here" in capsys.readouterr().out
+    assert ", 0 of them new" in capsys.readouterr().out
 
 
 def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -149,7 +150,8 @@ def test_stats_say_who_needs_what(
     assert record["spent"] == {"hiredis": 0, "redis": 3}
     assert 0 < record["first_s"] <= record["last_s"]
     assert exit_status.run(fuzz, ["corpus", "stats", "--home", str(home.root)]) == 0
-    assert "redis: needs 10, 0 not measured, 3 set aside" in capsys.readouterr().out
+    line = "redis: 10 inputs add coverage, 0 not yet measured, 3 excluded after failing"
+    assert line in capsys.readouterr().out
 
 
 def test_the_work_of_pruning_is_linear(
@@ -179,3 +181,16 @@ def test_the_work_of_pruning_is_linear(
         stock(home, KEY, [b"%d" % number for number in range(size)], own=IDLE)
         assert prune(home, KEY, []).inputs == 0
     assert 0 < uses[1] <= 4 * uses[0]
+
+
+@pytest.mark.parametrize("mode", projects.MODES)
+def test_a_sandboxed_worker_can_lock_its_corpus_index(tmp_path: pathlib.Path, mode: str) -> None:
+    """Pruning works for a target that may not write to the system's temporary folder."""
+    project = projects.write_project(tmp_path, {"one": "pass"})
+    home, key = open_home(project.folder / ".fuzz"), Key("mine", "one")
+    stock(home, key, [b"x", b"xx", b"xxx"], own=NEEDED)
+    done = project.command("corpus", "prune", "mine:one", "--json", FUZZ_SANDBOX=mode)
+    assert done.returncode == 0, done.stderr
+    (record,) = json.loads(done.stdout)
+    assert (record["inputs_before"], record["inputs"]) == (3, 1)
+    assert list(everything(home)[key].values()) == [b"x"]

@@ -146,7 +146,7 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
     assert farm.said("Progress")[-1]["corpus"] >= len(before) - 1
     told = [event["message"] for event in farm.said("Noticed")]
     assert len([line for line in told if str(seeds / "huge") in line]) == 1
-    assert len([line for line in told if victim in line and "set aside" in line]) == 1
+    assert len([line for line in told if victim in line and "; moved to " in line]) == 1
     set_aside = [path for path in (farm.home / "set-aside").rglob("*") if path.is_file()]
     assert [path.read_bytes() for path in set_aside] == [b"damaged"]
     assert second.stderr.count(str(seeds / "huge")) == 1
@@ -169,7 +169,10 @@ def test_a_run_that_tried_nothing_is_no_success(farm: Farm) -> None:
     """A subject that takes longer than the budget to import: one line says what to do."""
     done = farm.fuzz("run", "never_ready", "--seconds", "3", "--jobs", "1")
     assert done.code == 3, done.stdout
-    assert re.search(r"no input was run: the worker was still starting after \d s; give it more time", done.stdout)
+    assert re.search(
+        r"no input was run: the worker was still starting after \d s; give it more time",
+        done.stdout,
+    )
 
 
 def test_events_go_to_stdout_for_programs(farm: Farm) -> None:

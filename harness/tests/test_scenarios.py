@@ -123,4 +123,4 @@ def test_a_suite_runs_only_when_named() -> None:
 def test_a_scale_that_is_none_is_told(farm: Farm, scale: str) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", scale)
     assert done.code == 2
-    assert "give a number above 0, at most 100" in done.line
+    assert "give a number above 0 and at most 100" in done.line

@@ -60,7 +60,7 @@ def logged(farm: Farm, kind: str) -> int:
 @pytest.mark.parametrize(
     ("room", "words", "number", "summary"),
     [
-        ("harness", "run clean", signal.SIGINT, "ended by interruption"),
+        ("harness", "run clean", signal.SIGINT, "because the run was interrupted"),
         ("harness", "gate clean", signal.SIGTERM, "no verdict"),
         ("harness", "nightly", signal.SIGHUP, "interrupted"),
         ("harness", "list", signal.SIGINT, ""),

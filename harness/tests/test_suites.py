@@ -136,7 +136,7 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
     for test, why in LEFT_OUT.items():
         assert told[test].endswith(why)
     for test in FAILING.keys() - LEFT_OUT.keys():
-        assert told[test].endswith("fails in 1 way"), told
+        assert told[test].endswith(", 1 distinct failure"), told
     assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", told["test_holds"])
     assert told["test_of_nothing"].endswith("rejected every test case")
     idle = sum(not re.match(r"[\d,]+ executions", line) for line in told.values())

@@ -61,7 +61,7 @@ def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
     assert (done.code, "Traceback" in done.stderr) == (2, False)
     assert min(farm.crashes) in done.stdout
     assert "executions in" in done.stdout
-    assert done.stdout.endswith("ended by its surroundings\n")
+    assert done.stdout.endswith("because a system error occurred\n")
 
 
 @pytest.mark.parametrize("streams", [">&- <&-", "2>/dev/full"])

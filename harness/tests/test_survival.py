@@ -202,7 +202,7 @@ def test_an_interrupted_run_without_crashes_exits_as_shells_do(farm: Farm) -> No
     done = finish(process, began_s)
     assert done.code == 130
     assert done.wall_s < 3
-    assert "ended by interruption" in done.stdout
+    assert "because the run was interrupted" in done.stdout
     assert farm.wait_until_alone(0.5) == []
 
 

@@ -65,7 +65,7 @@ def test_a_run_does_its_work_while_every_lock_is_held(farm):
     check_journal(farm.events())
     assert [record["state"] for record in farm.crashes.values()] == ["confirmed"]
     assert name(7) in (folders[0] / "own").read_text()
-    assert done.stderr.count("has the lock of") == 2
+    assert done.stderr.count("holds the lock on") == 2
 
 
 def test_facts_that_wait_for_the_lock_are_visible_and_counted_once(tmp_path):
@@ -168,4 +168,4 @@ def test_a_wait_names_the_suspended_holder_and_ends(tmp_path, monkeypatch, capsy
                 pass
         finally:
             process.send_signal(signal.SIGKILL)
-    assert f"process {process.pid} (suspended) has the lock" in capsys.readouterr().err
+    assert f"process {process.pid} (suspended) holds the lock" in capsys.readouterr().err

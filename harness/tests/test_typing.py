@@ -36,7 +36,9 @@ def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
 @pytest.mark.parametrize("text", ["", "m", "5x", "5m3", "1,5,2", "soon"])
 def test_what_is_no_time_is_refused(text: str) -> None:
     """With what can be written instead."""
-    with pytest.raises(click.BadParameter, match="give a number of minutes, or e.g. 90s, 5m or 1h30m"):
+    with pytest.raises(
+        click.BadParameter, match="give a number of minutes, or e.g. 90s, 5m or 1h30m"
+    ):
         MINUTES.convert(text, None, None)
 
 
