@@ -1,7 +1,8 @@
-"""Check: a server answers each command of a client once, with what its user's session said.
+"""The check `commands`: a server answers each command once, with the rows that its session
+returned.
 
-However the client's bytes are cut, the server writes the same. A parameter of a prepared statement
-that the server puts into the text of a statement must be one literal of its value there.
+The server's output must not depend on how the client's bytes are split. If the server interpolates
+a parameter of a prepared statement into the SQL text, it must write one literal with that value.
 """
 
 from __future__ import annotations
@@ -17,38 +18,46 @@ from fuzzfarm.targets.mysql.memory.polite import Packets
 from fuzzfarm.targets.mysql.mimic.server import Heard, Rows, Server
 from fuzzfarm.targets.mysql.mimic.talks import DEPRECATE_EOF, Talk, Turn, draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, read_length, text_means
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CUTS: Final = (1, 2, 3, 4, 5, 7, 16, 64, 1000)
 MOST_PIECES: Final = 400
-"""What is left behind so many is one piece."""
+"""The number of chunks after which the rest of the stream is sent as one chunk."""
 NOT_SUPPORTED: Final = 1235
 LAST_ROW_SENT: Final = 0x80
 
 
 def check(data: bytes, subject: Server) -> None:
-    """Violation when an answer is wrong, missing, or depends on how the stream was cut."""
+    """Raise Violation if a reply is wrong or missing, or depends on how the stream is split."""
     choices = Choices(data)
     size = choices.choice(CUTS)
     headers = choices.chance(0.3)
     talk = draw_talk(choices)
     answers: list[Rows | None] = [turn.rows for turn in talk.turns if turn.statement is not None]
+    note("commands", lambda: [turn.name for turn in talk.turns])
+    note("sent", talk.packets)
+    note("rows from the session", answers)
     whole = subject.serve((b"".join(talk.packets()),), answers)
+    note("reply", lambda: _without_salt(whole.sent))
     _require_answers(talk, whole)
+    note("sent again in chunks of", size)
     pieces = subject.serve(list(_cut(talk.packets(), size, headers=headers)), answers)
     if _without_salt(pieces.sent) != _without_salt(whole.sent) or pieces.queries != whole.queries:
         where = "a header" if headers else "a payload"
         raise Violation(
             f"commands: the answers differ when the stream is cut within {where}",
-            f"{size}: {pieces.sent[-200:]!r}, in one piece {whole.sent[-200:]!r}",
+            "the output without splitting is expected",
+            expected=whole.sent[-200:],
+            actual=pieces.sent[-200:],
         )
 
 
 def _cut(packets: Sequence[bytes], size: int, *, headers: bool) -> Iterator[bytes]:
-    """The packets in pieces of that size; whole headers, with what fits, unless told otherwise."""
+    """Yield the packets in chunks of `size` bytes. Headers are only split if `headers` is true."""
     pieces: list[bytes] = []
     for number, data in enumerate(packets):
-        # A login that is cut takes every server's readers past its end, which hides the rest.
+        # A split login makes every server read past its end, which would hide other bugs.
         start = 0 if headers else 4 + size if number else len(data)
         pieces += [data[:start]] if start else []
         pieces += [data[at : at + size] for at in range(start, len(data), size)]
@@ -57,21 +66,26 @@ def _cut(packets: Sequence[bytes], size: int, *, headers: bool) -> Iterator[byte
 
 
 def _without_salt(sent: bytes) -> bytes:
-    """Without the greeting, whose salt and connection number are new each time."""
+    """Return the server's output without the greeting, whose salt and connection ID vary."""
     return sent[4 + int.from_bytes(sent[:3], "little") :]
 
 
 def _require_answers(talk: Talk, heard: Heard) -> None:
     packets = Packets().feed(heard.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
-        raise Violation("commands: a login is refused", repr(heard.sent[-200:]))
+        raise Violation(
+            "commands: a valid login is rejected",
+            repr(heard.sent[-200:]),
+            key="commands: a login is refused",
+        )
     replies = Replies(packets[2:], eof=not talk.flags & DEPRECATE_EOF)
     queries = iter(heard.queries)
     kinds: list[int] = []
     for turn in talk.turns:
         code = replies.error_code()
         if turn.statement is not None and code == NOT_SUPPORTED:
-            # It says what it does not know; what its session was given is then open.
+            # The server reports an unsupported feature, so what its session received is
+            # unspecified.
             return
         if turn.statement is not None and code:
             raise Violation(
@@ -85,12 +99,17 @@ def _require_answers(talk: Talk, heard: Heard) -> None:
 
 
 def _require_statement(turn: Turn, query: str | None) -> None:
-    """What the session was given: the statement, or its marks filled with literals."""
+    """Require that the session received the statement, with one literal for each placeholder."""
     if query is None:
         raise Violation(f"commands: {turn.name}: the statement does not reach the session")
     if not turn.parameters:
         if query != turn.statement:
-            raise Violation(f"commands: {turn.name}: another statement", f"{query!r:.200}")
+            raise Violation(
+                f"commands: {turn.name}: the session receives a changed statement",
+                expected=turn.statement,
+                actual=query,
+                key=f"commands: {turn.name}: another statement",
+            )
         return
     data = query.encode("utf-8", "surrogatepass")
     at = len("SELECT ")
@@ -106,7 +125,10 @@ def _require_statement(turn: Turn, query: str | None) -> None:
             raise Wrong(kind_of(value), "is not one literal")
     except Wrong as wrong:
         raise Violation(
-            f"commands: a parameter, {wrong.place}, {wrong.what}", f"{data!r:.300}"
+            f"commands: a parameter of type {wrong.summary}",
+            f"{data!r:.300}",
+            **wrong.values,
+            key=f"commands: a parameter, {wrong.place}, {wrong.what}",
         ) from None
 
 
@@ -124,7 +146,8 @@ def _require_reply(turn: Turn, replies: Replies, kinds: list[int]) -> None:
             case "prepared":
                 replies.prepared(len(turn.parameters))
             case "open":
-                # Rows of a cursor come when they are fetched, as columns of these types.
+                # A cursor's rows arrive when they are fetched, and are decoded with these column
+                # types.
                 kinds[:] = replies.columns(ends=True)
             case "fetched":
                 _require_rows(turn, replies.fetched(kinds, len(turn.rows or ()), last=turn.last))
@@ -132,14 +155,18 @@ def _require_reply(turn: Turn, replies: Replies, kinds: list[int]) -> None:
                 _require_rows(turn, replies.rows(binary=turn.binary))
     except (IndexError, KeyError, struct.error, ValueError) as error:
         raise Violation(
-            f"commands: {turn.name}: an answer that is cut or wrong", f"{error}"
+            f"commands: {turn.name}: the reply is truncated or malformed",
+            f"{error}",
+            key=f"commands: {turn.name}: an answer that is cut or wrong",
         ) from None
 
 
 def _require_rows(turn: Turn, found: list[list[object]]) -> None:
     wanted = turn.rows or ()
     if len(found) != len(wanted):
-        raise Violation(f"commands: {turn.name}: wrong number of rows", f"{len(found)}")
+        raise Violation(
+            f"commands: {turn.name}: wrong number of rows", expected=len(wanted), actual=len(found)
+        )
     for row, values in zip(found, wanted, strict=True):
         for cell, value in zip(row, values, strict=True):
             if turn.binary:
@@ -150,13 +177,15 @@ def _require_rows(turn: Turn, found: list[list[object]]) -> None:
             if not means:
                 protocol = "binary" if turn.binary else "text"
                 raise Violation(
-                    f"commands: {kind_of(value)} in a {protocol} row has another value",
-                    f"{cell!r:.200}, sent {value!r:.200}",
+                    f"commands: {kind_of(value)} in a {protocol} row has the wrong value",
+                    expected=value,
+                    actual=cell,
+                    key=f"commands: {kind_of(value)} in a {protocol} row has another value",
                 )
 
 
 class Replies:
-    """Takes apart what a server wrote, reply by reply."""
+    """A parser that consumes a server's output one reply at a time."""
 
     def __init__(self, packets: Sequence[tuple[int, bytes]], *, eof: bool) -> None:
         self.left = list(packets)
@@ -164,50 +193,64 @@ class Replies:
 
     def _take(self, expected: int | None = None) -> bytes:
         if not self.left:
-            raise Violation("commands: an answer does not come")
+            raise Violation("commands: a reply is missing", key="commands: an answer does not come")
         sequence, payload = self.left.pop(0)
         if expected is not None and sequence != expected & 0xFF:
-            raise Violation("commands: a wrong sequence number", f"{sequence}, not {expected}")
+            raise Violation(
+                "commands: a wrong sequence number", expected=expected & 0xFF, actual=sequence
+            )
         return payload
 
     def error_code(self) -> int:
-        """The number of the error that comes next; 0: something else does."""
+        """Return the error code if the next packet is an error, and otherwise 0."""
         head = self.left[0][1] if self.left else b""
         return int.from_bytes(head[1:3], "little") if head[:1] == b"\xff" else 0
 
     def skip(self) -> None:
-        """A reply of one packet, or of several."""
+        """Consume one reply, however many packets it has."""
         self._take(1)
         while self.left and self.left[0][0] > 1:
             self._take()
 
     def skip_error(self) -> None:
-        """An error, if there is one."""
+        """Consume the next packet if it is an error."""
         if self.left and self.left[0][1][:1] == b"\xff":
             self._take(1)
 
     def ok(self, name: str) -> None:
-        """An OK packet."""
+        """Consume an OK packet, or raise Violation if the next packet is something else."""
         payload = self._take(1)
         if payload[:1] != b"\0":
             raise Violation(f"commands: {name} is not answered with OK", repr(payload[:100]))
 
     def prepared(self, count: int) -> None:
-        """The number of a statement and definitions of its parameters."""
+        """Consume the reply to a prepare command, which must announce `count` parameters."""
         head = self._take(1)
         if head[:1] != b"\0" or int.from_bytes(head[7:9], "little") != count:
-            raise Violation("commands: prepare counts its parameters wrongly", repr(head[:100]))
+            raise Violation(
+                "commands: prepare counts its parameters wrongly",
+                repr(head[:100]),
+                expected=count,
+                actual=int.from_bytes(head[7:9], "little"),
+            )
         for number in range(count):
             self._take(2 + number)
-        # Some servers end the definitions with EOF although the client declined it.
+        # Some servers end the definitions with EOF even though the client asked for no EOF packets.
         if count and self.left and self.left[0][1][:1] == b"\xfe" and len(self.left[0][1]) < 9:
             self._take(2 + count)
 
     def columns(self, *, ends: bool) -> list[int]:
-        """Types of the columns of a result, and the end of them, if there always is one."""
+        """Consume the column definitions and return their types.
+
+        A closing packet is consumed too if EOF packets are in use or `ends` is true.
+        """
         head = self._take(1)
         if head[:1] == b"\xff":
-            raise Violation("commands: an error in the place of rows", repr(head[:200]))
+            raise Violation(
+                "commands: the server sends an error instead of rows",
+                repr(head[:200]),
+                key="commands: an error in the place of rows",
+            )
         width, _ = read_length(head, 0)
         kinds = [_kind(self._take(2 + number)) for number in range(width)]
         if self._eof or ends:
@@ -215,7 +258,10 @@ class Replies:
         return kinds
 
     def fetched(self, kinds: Sequence[int], most: int, *, last: bool) -> list[list[object]]:
-        """Rows of a cursor, and whether the server says rightly that they are the last."""
+        """Consume and return the rows of a fetch.
+
+        If `last` is true, the server must flag them as the last rows.
+        """
         rows: list[list[object]] = []
         at = 1
         while True:
@@ -230,11 +276,14 @@ class Replies:
             rows.append(_binary_row(kinds, data))
         status = data[3:5] if self._eof else data[read_length(data, read_length(data, 1)[1])[1] :]
         if last and not int.from_bytes(status[:2], "little") & LAST_ROW_SENT:
-            raise Violation("commands: fetch: the last row is not called the last")
+            raise Violation(
+                "commands: fetch: the last rows lack the LAST_ROW_SENT flag",
+                key="commands: fetch: the last row is not called the last",
+            )
         return rows
 
     def rows(self, *, binary: bool) -> list[list[object]]:
-        """Rows of a result, up to its end."""
+        """Consume a whole result set and return its rows."""
         kinds = self.columns(ends=False)
         width = len(kinds)
         at = 2 + width + self._eof
@@ -245,7 +294,11 @@ class Replies:
             if data[:1] == b"\xfe" and len(data) < 0xFFFFFF and self._ends(data):
                 return rows
             if data[:1] == b"\xff":
-                raise Violation("commands: an error in the place of rows", repr(data[:200]))
+                raise Violation(
+                    "commands: the server sends an error instead of rows",
+                    repr(data[:200]),
+                    key="commands: an error in the place of rows",
+                )
             rows.append(_binary_row(kinds, data) if binary else _text_row(width, data))
 
     def _ends(self, data: bytes) -> bool:
@@ -253,7 +306,7 @@ class Replies:
 
 
 def _kind(definition: bytes) -> int:
-    """The type in a column's definition."""
+    """Return the type code from a column definition."""
     at = 0
     for _ in range(6):
         size, at = read_length(definition, at)

@@ -1,7 +1,7 @@
-"""Check `roundtrip`: a client and a server that both keep to the protocol understand each other.
+"""The check `roundtrip`: a client communicates correctly with a server that follows the protocol.
 
-Down: what the server's packets mean is what the client says. Up: what the client sends is well
-formed and means what its user asked for.
+The client must return the values that the server's packets encode. The packets that the client
+sends must be well-formed and encode what the application asked for.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.mysql import answers, meaning
 from fuzzfarm.targets.mysql.answers import Answer
-from fuzzfarm.targets.mysql.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.dialog import Dialog, Options, note_dialog
 from fuzzfarm.targets.mysql.expected import Expected, keeps_protocol
 from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
 from fuzzfarm.targets.mysql.parameters import SETS
@@ -22,14 +22,29 @@ from fuzzfarm.targets.mysql.user import PASSWORD, user
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
+_WRONG: Final = {
+    "error code": "a wrong error code",
+    "error text": "a wrong error message",
+    "names": "wrong column names",
+    "types": "wrong column types",
+    "affected": "a wrong count of affected rows",
+    "insert id": "a wrong insert ID",
+    "warnings": "a wrong warning count",
+    "rows where there are none, or none": "unexpected rows or no result set",
+    "number of rows": "a wrong number of rows",
+    "number of values in a row": "a wrong number of values in a row",
+    "values": "wrong values",
+}
+"""The wording for each result of `answers.difference`, which is part of a crash key."""
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation for a wrong answer, a valid dialog refused, or a malformed command."""
+    """Raise Violation for a wrong answer, a rejected valid reply or a malformed command."""
     if subject.expect is None:
         return
     dialog = subject.read(data)
+    note_dialog(dialog)
     if subject.fragile and not keeps_protocol(dialog):
         return
     if subject.guide is not None:
@@ -41,7 +56,7 @@ def check(data: bytes, subject: Implementation) -> None:
         outcome = subject.converse(dialog, ())
     except Violation:
         raise
-    except Exception:  # undocumented errors on odd packets are for check `packets` to report
+    except Exception:  # `packets` reports undocumented errors on malformed packets
         if expected.settled:
             raise
         return
@@ -57,8 +72,9 @@ def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> No
         if index >= len(got):
             if expected.settled:
                 raise Violation(
-                    f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
+                    f"roundtrip: {command}: a valid reply is rejected with {outcome.error}",
                     f"after {index} of {len(expected.answers)} answers",
+                    key=f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
                 )
             return
         actual = got[index]
@@ -66,19 +82,32 @@ def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> No
             raise TypeError("the adapter returns events of another kind")
         what = answers.difference(wanted, actual)
         if what:
+            where, column = _where(what, options), _column(wanted, actual, what)
             raise Violation(
-                f"roundtrip: {_where(what, options)}: {what}{_column(wanted, actual, what)} differ",
-                f"expected {str(wanted)[:300]}; got {str(actual)[:300]}",
+                f"roundtrip: {where}: the client returns {_WRONG.get(what, what)}{column}",
+                expected=wanted,
+                actual=actual,
+                key=f"roundtrip: {where}: {what}{column} differ",
             )
     if expected.settled and len(got) > len(expected.answers):
-        raise Violation(f"roundtrip: {command}: an answer to nothing", str(got[-1])[:200])
+        raise Violation(
+            f"roundtrip: {command}: the client returns more results than the server sent",
+            str(got[-1])[:200],
+            key=f"roundtrip: {command}: an answer to nothing",
+        )
     if expected.settled and outcome.error is not None:
-        raise Violation(f"roundtrip: {command}: a valid dialog ends with {outcome.error}")
+        raise Violation(
+            f"roundtrip: {command}: a valid exchange ends with {outcome.error}",
+            key=f"roundtrip: {command}: a valid dialog ends with {outcome.error}",
+        )
 
 
 def _where(what: str, options: Options) -> str:
-    """Which way of reading is wrong: what concerns numbers of rows depends on the command, values
-    on protocol and character set, errors on nothing."""
+    """Return the context that a difference depends on, for the name of the violation.
+
+    Row counts depend on the command, values on the protocol and character set, and errors on
+    neither.
+    """
     if what.startswith("error"):
         return "any command"
     if what not in ("values", "names", "types", "warnings"):
@@ -90,7 +119,7 @@ def _where(what: str, options: Options) -> str:
 
 
 def _column(wanted: Answer, actual: Answer, what: str) -> str:
-    """Of values, in which type of column, and what they are instead."""
+    """For a difference in values, return a suffix with the column type and both Python types."""
     if what != "values" or wanted.types is None:
         return ""
     column, expected, got = answers.wrong_cell(wanted, actual)
@@ -101,7 +130,7 @@ def _column(wanted: Answer, actual: Answer, what: str) -> str:
 
 
 def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
-    """The login and the commands say what the user said."""
+    """Require that the login and the commands encode what the application asked for."""
     reader = packets.PacketReader()
     found = reader.feed(sent)
     if not found:
@@ -113,13 +142,16 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
         if packet.payload[:1] == bytes([EXECUTE]) and executed:
             _require_execute(packet.payload, values, attributes=attributes)
         elif packet.payload[:1] == bytes([QUERY]) and attributes and not _counts(packet.payload):
-            raise Violation("roundtrip: query without the number of its attributes")
+            raise Violation(
+                "roundtrip: a query lacks its attribute count",
+                key="roundtrip: query without the number of its attributes",
+            )
     if sent and sum(len(packet.payload) + 4 for packet in found) != len(sent):
         raise Violation("roundtrip: the last packet that the client sends is cut short")
 
 
 def _counts(query: bytes) -> bool:
-    """Whether it says that it has no attributes, in one set of them."""
+    """Return whether a query packet declares zero attributes in one parameter set."""
     return query[1:3] == b"\0\x01"
 
 
@@ -147,7 +179,12 @@ def _require_login(payload: bytes, options: Options) -> int:
         ),
     ):
         if wanted != got:
-            raise Violation(f"roundtrip: login with another {what}", f"{got!r}, not {wanted!r}")
+            raise Violation(
+                f"roundtrip: the login has the wrong {what}",
+                expected=wanted,
+                actual=got,
+                key=f"roundtrip: login with another {what}",
+            )
     return login.capabilities
 
 
@@ -159,21 +196,25 @@ def _require_execute(payload: bytes, values: tuple[object, ...], *, attributes: 
     for wanted, found in zip(values, got, strict=True):
         if not answers.same(*_sent(wanted, found)):
             raise Violation(
-                f"roundtrip: parameter differs: {answers.kind(wanted)}",
-                f"{wanted!r} sent as {found!r}",
+                f"roundtrip: a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                expected=wanted,
+                actual=found,
+                key=f"roundtrip: parameter differs: {answers.kind(wanted)}",
             )
 
 
 def _sent(wanted: object, found: object) -> tuple[object, object]:
-    """Both as they are comparable: text and decimals travel as bytes, truth as numbers."""
+    """Normalize both values for comparison: text and decimals are sent as bytes, and bools as
+    integers.
+    """
     if isinstance(wanted, bool):
         return int(wanted), found
     if isinstance(wanted, str):
         return wanted.encode(), found
     written = isinstance(found, bytes) and _DECIMAL.fullmatch(found) is not None
     if isinstance(wanted, decimal.Decimal) and written:
-        # 1E+3 may be written as 1000: the number counts.
-        # `written` says that it is bytes; the type checker does not carry that over.
+        # Only the numeric value matters: 1E+3 may be written as 1000. `written` implies that
+        # `found` is bytes, which the type checker cannot infer.
         same = decimal.Decimal(str(found, "ascii")) == wanted  # type: ignore[call-overload]
         return wanted, wanted if same else found
     return wanted, found

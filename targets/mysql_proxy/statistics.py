@@ -1,4 +1,5 @@
-"""The suite `statistics` and the check `counts`: statements are counted exactly, and quickly."""
+"""The suite `statistics` and the check `counts`: the proxy counts statements exactly and
+quickly."""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 RATE: Final = 100_000
-"""Digests in a CPU second, at least."""
+"""The minimum number of digests per CPU second."""
 _SHORT: Final = (
     "SELECT * FROM users WHERE id = {0}",
     "SELECT name FROM t WHERE id IN ({0}, 7, 9)",
@@ -29,22 +30,36 @@ _SHORT: Final = (
     "UPDATE users SET name = 'n{0}' WHERE id = {0}",
     "DELETE FROM carts WHERE age > {0}",
 )
+_WORDING: Final = {
+    "counts of threads": "counts after concurrent recording",
+    "number of refusals": "number of statements without an entry",
+    "number of slow ones": "number of slow statements",
+    "extremes": "minimum or maximum duration",
+    "order": "order of the top digests",
+}
+"""The wording for each name in a crash key that is not clear by itself."""
 _REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VALUES (1), (", "- ")
 
 
 def check(data: bytes, _subject: object) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario that `data` names and return its measurements.
+
+    Raise Violation if it fails.
+    """
     name, scale = scenario.read(data, SCENARIOS)
     return SCENARIOS[name](scale)
 
 
 def _require(what: str, found: object, expected: object) -> None:
     if found != expected:
-        raise Violation(f"statistics: wrong {what}", f"{found!s:.200}, expected {expected!s:.200}")
+        summary = f"statistics: wrong {_WORDING.get(what, what)}"
+        raise Violation(summary, key=f"statistics: wrong {what}", expected=expected, actual=found)
 
 
 def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
-    """The sum of each metric, and the labels of digests, read from Prometheus's text."""
+    """Parse the Prometheus output, and return the total of each metric and the set of digest
+    labels.
+    """
     registry = CollectorRegistry()
     registry.register(statistics)
     sums, labels = collections.defaultdict[str, float](float), set()
@@ -58,7 +73,9 @@ def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
 
 
 def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> int:
-    """Have threads record at once; returns the most entries that any of them saw."""
+    """Record statements from concurrent threads, and return the highest entry count that any thread
+    saw.
+    """
     most = [0] * threads
 
     def work(thread: int) -> None:
@@ -67,7 +84,7 @@ def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> i
             most[thread] = max(most[thread], len(statistics.entries))
 
     usual_s = sys.getswitchinterval()
-    sys.setswitchinterval(1e-4)  # or each thread would be done before the next one begins
+    sys.setswitchinterval(1e-4)  # otherwise each thread finishes before the next starts
     try:
         at_once(threads, work)
     finally:
@@ -80,11 +97,14 @@ def _threads(scale: float) -> str:
     _record(statistics, 100, 50 * rounds, 50)
     counts = [entry.count for entry in statistics.entries.values()]
     _require("counts of threads", counts, [100 * rounds] * 50)
-    return f"{sum(counts):,} statements of 100 threads: {len(counts)} digests, {counts[0]:,} each"
+    return f"{sum(counts):,} statements from 100 threads: {len(counts)} digests, {counts[0]:,} each"
 
 
 def _cpu_s(texts: Sequence[str]) -> float:
-    """CPU seconds for the digests of all, the best of five: neighbours only ever slow it."""
+    """Return the CPU seconds needed to digest all texts.
+
+    The best of five runs is used, because other load only adds time.
+    """
     times = []
     for _ in range(5):
         began_s = time.thread_time()
@@ -96,7 +116,7 @@ def _cpu_s(texts: Sequence[str]) -> float:
 def _speed(scale: float) -> str:
     texts = [_SHORT[n % len(_SHORT)].format(n) for n in range(math.ceil(100_000 * scale))]
     rate = len(texts) / _cpu_s(texts)
-    told = f"{rate:,.0f} a CPU second, of {len(texts):,} statements that all differ"
+    told = f"{rate:,.0f} digests per CPU second, over {len(texts):,} distinct statements"
     if rate < RATE:
         machine_load.Baseline().excuse_cpu(RATE / rate, told)
         raise Violation("statistics: digests are too slow", told)
@@ -111,7 +131,11 @@ def _linear(scale: float) -> str:
     told = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
     if ratio > 4:
         machine_load.Baseline().excuse_cpu(ratio / 4, told)
-        raise Violation("statistics: time grows faster than the text", told)
+        raise Violation(
+            "statistics: digest time grows faster than the length of the statement",
+            told,
+            key="statistics: time grows faster than the text",
+        )
     return told
 
 
@@ -130,7 +154,7 @@ def _cap(_scale: float) -> str:
     most = _record(statistics, 20, 200, 200)
     _require("number of entries", most, 100)
     _require("number of refusals", _scraped(statistics)[0]["query_refused_total"], 2000)
-    return f"at most {most} entries of 200 digests; {statistics.refused:,} of 4,000 refused"
+    return f"at most {most} entries for 200 digests; {statistics.refused:,} of 4,000 got no entry"
 
 
 SCENARIOS: Final = {
@@ -144,7 +168,7 @@ SCENARIOS: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Record:
-    """One statement, which is its own digest."""
+    """One statement to record, whose text is its own digest."""
 
     text: str
     took_s: float
@@ -153,11 +177,11 @@ class Record:
 
 
 Plan = tuple[int, int, list[Record | None]]
-"""Most digests, most labels, and statements; None is a reset."""
+"""The digest limit, the label limit and the statements to record, in which None means a reset."""
 
 
 def strategy() -> st.SearchStrategy[Plan]:
-    """Plans with limits that are soon reached."""
+    """Return a strategy for plans with limits that are reached quickly."""
     texts = st.sampled_from(("SELECT a", "SHOW b", "DO ?", "é" * 40, "é" * 41, 'USE `"\\\n`'))
     times = st.sampled_from((0.0, 0.25, 1.0, 1.5, 16.0))
     record = st.builds(Record, texts, times, st.booleans(), st.integers(0, 9))
@@ -166,7 +190,8 @@ def strategy() -> st.SearchStrategy[Plan]:
 
 
 def counts(plan: Plan, _subject: object) -> None:
-    """Violation when entries or metrics are not the sums of what was recorded."""
+    """Raise Violation if the entries or metrics differ from the totals of the recorded
+    statements."""
     digests, labels, steps = plan
     statistics, refused = Statistics(digests, labels), 0
     kept: dict[str, list[Record]] = {}
@@ -194,7 +219,11 @@ def counts(plan: Plan, _subject: object) -> None:
     _require("number of refusals", sums["query_refused_total"], refused)
     _require("number of slow ones", sums["query_slow_total"], sum(it.took_s > 1 for it in records))
     if len(names) > labels + 1 or any(len(name.encode()) > 64 for name in names):
-        raise Violation("statistics: labels beyond their limits", str(names))
+        raise Violation(
+            "statistics: metric labels are too many or too long",
+            str(names),
+            key="statistics: labels beyond their limits",
+        )
 
 
 def _sums(records: list[Record]) -> tuple[float, ...]:

@@ -1,8 +1,8 @@
-"""Where two implementations may differ: named, with a reason, and counted when they fire.
+"""The known deviations between parsers. Each has a name and a reason, and its uses are counted.
 
-A comparison stops before the first outermost frame that one of these applies to. `defect` marks
-a known fault of an implementation: it is passed over where that implementation is only the
-partner of a comparison, and found where it is the subject.
+A comparison stops before the first top-level frame to which a deviation applies. A deviation marked
+`defect` is a known bug: it is excused when the affected parser is the baseline of a comparison, and
+reported when that parser is the subject.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ _MAINTENANCE: Final = (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Difference(Exemption):
-    """One way in which the implementations `of` may differ from others; asked about a `Unit`."""
+    """A known deviation of the parsers named in `of`. Its predicate receives a `Unit`."""
 
     of: frozenset[str] = frozenset()
     defect: bool = False
     when: Callable[[Implementation, Implementation], bool] | None = None
-    """Says which pairs it is about, in place of `of`."""
+    """A predicate that selects the pairs of parsers to which this applies, instead of `of`."""
 
 
 def _any(test: Callable[[Token], bool]) -> Callable[[Unit], bool]:
@@ -55,7 +55,7 @@ def _any(test: Callable[[Token], bool]) -> Callable[[Unit], bool]:
 
 
 def _text(token: Token) -> bytes:
-    """The line, or what there is of it."""
+    """Return the token's line, or the received part of it if the line is incomplete."""
     return token.line if token.line is not None else token.payload or b""
 
 
@@ -86,7 +86,7 @@ def _unfinished_bad_kind(unit: Unit) -> bool:
 
 
 def not_a_command(unit: Unit) -> bool:
-    """Whether it is no array of bulk strings, all a server reads: nulls are none of them."""
+    """Return whether the frame is anything but an array of non-null bulk strings (a command)."""
     first = unit.tokens[0]
     if first.kind != 42 or first.inside:
         return True
@@ -101,7 +101,7 @@ def _raised_error(token: Token) -> bool:
 
 
 def repeated_keys(unit: Unit) -> bool:
-    """Whether a map has keys that Python takes for one, or that look like it."""
+    """Return whether a map in the frame has keys that may be equal as Python dictionary keys."""
     seen: set[tuple[int, object]] = set()
     for token in unit.tokens:
         if not token.key:
@@ -114,7 +114,7 @@ def repeated_keys(unit: Unit) -> bool:
 
 
 def _key_values(token: Token) -> set[object]:
-    """What a dictionary key of Python may be equal to, generously."""
+    """Return all Python values to which a map key might be converted, erring towards too many."""
     if token.kind == 95 or _is_negative(token):
         return {None}
     text = token.payload if token.payload is not None else token.line
@@ -149,25 +149,25 @@ def _unhashable_key(token: Token) -> bool:
 DIFFERENCES: Final = (
     Difference(
         "types of RESP3",
-        "one of the two reads RESP2 only",
+        "one of the two parsers reads only RESP2",
         _any(lambda token: token.kind not in b"+-:$*"),
         when=lambda left, right: left.resp3 != right.resp3,
     ),
     Difference(
         "beyond the contract",
-        "neither follows the contract to the byte, so nothing is said on what it refuses",
+        "neither parser follows the contract exactly, so they may differ on input that it rejects",
         lambda unit: bool(unit.refusal),
         when=lambda left, right: left.limits is None and right.limits is None,
     ),
     Difference(
         "limits",
-        "limits of counts, lengths and depth are each implementation's own",
+        "each parser has its own limits for counts, lengths and nesting depth",
         _beyond_limits,
         of=REAL,
     ),
     Difference(
         "CR or LF inside a line",
-        "the RESP specification forbids them in lines; the contract passes them on",
+        "the RESP specification forbids CR and LF inside a line, but the contract accepts them",
         _any(
             lambda token: (
                 b"\n" in (text := _text(token))
@@ -178,37 +178,38 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "line read before its type",
-        "a client that blocks reads the whole line before it looks at the type byte",
+        "redis-py reads the whole line before it checks the type byte",
         _unfinished_bad_kind,
         of=REDIS,
     ),
     Difference(
         "errors of the connection are raised",
-        "documented at the place: replies that mean a lost connection are raised, not returned",
+        "redis-py's source documents that it raises connection errors instead of returning them",
         _any(_raised_error),
         of=REDIS | WRAPPED,
     ),
     Difference(
         "strict numbers",
-        "string2ll is documented to take only what prints back the same: no plus, no leading zero",
+        "hiredis documents that string2ll rejects a plus sign and leading zeros",
         _any(_odd_number),
         of=HIREDIS,
     ),
     Difference(
         "negative lengths",
-        "the RESP specification knows only -1; the contract takes any negative length as null",
+        "RESP defines only -1, but the contract reads any negative length as null",
         _any(lambda token: _is_negative(token) and token.line != b"-1"),
         of=HIREDIS,
     ),
     Difference(
         "negative lengths, read with and without asyncio",
-        "the RESP specification knows only -1, and redis-py does not say what it does with others",
+        "the RESP specification defines only -1, and redis-py does not document other values",
         _any(lambda token: _is_negative(token) and token.line != b"-1"),
         when=lambda left, right: {left.name, right.name} <= REDIS,
     ),
     Difference(
         "doubles as strtod reads them",
-        "sign, bare fraction, overflow and length follow strtod with a buffer of 326 bytes",
+        "hiredis uses strtod and a 326-byte buffer, which affects signs, bare fractions, "
+        "overflow and length",
         _any(
             lambda token: (
                 token.kind == 44
@@ -220,26 +221,26 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "keys whose text was replaced",
-        "the contract replaces what is not UTF-8 in a line, so two keys may look like one",
+        "the contract replaces invalid UTF-8 in a line, so two different keys may become equal",
         lambda unit: repeated_keys(unit) and any(map(_replaced_key, unit.tokens)),
         of=HIREDIS | REDIS3,
     ),
     Difference(
         "repeated keys lose their values",
-        "of equal keys, as 1, 1.0 and true are, the last wins; here the value may go to another",
+        "for equal keys such as 1, 1.0 and true, hiredis may assign the last value to another key",
         repeated_keys,
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "commands only",
-        "a server reads arrays of bulk strings from its clients, and nothing else",
+        "a server reads only arrays of bulk strings from its clients",
         not_a_command,
         of=FAKEREDIS,
     ),
     Difference(
         "no attributes",
-        "a server sends attributes only when asked to, and this client never asks",
+        "a server sends attributes only on request, and redis-py never requests them",
         _any(lambda token: token.kind == 124),
         of=REDIS3,
     ),
@@ -251,7 +252,7 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "push messages for the client itself",
-        "maintenance notices go to a handler of the client and no further",
+        "redis-py handles maintenance notices internally and does not return them",
         lambda unit: (
             unit.tokens[0].kind == 62
             and len(unit.tokens) > 1
@@ -264,21 +265,21 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "no bulk errors",
-        "it refuses the type `!`",
+        "hiredis rejects bulk errors, the type `!`",
         _any(lambda token: token.kind == 33),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "attributes are replies",
-        "it hands an attribute over as an element of its own",
+        "hiredis returns an attribute as a separate element",
         _any(lambda token: token.kind == 124),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "big numbers are not checked",
-        "it takes an empty one, refuses a plus, and keeps leading zeros",
+        "hiredis accepts an empty big number, rejects a plus sign and keeps leading zeros",
         _any(
             lambda token: (
                 token.kind == 40
@@ -291,20 +292,20 @@ DIFFERENCES: Final = (
     ),
     Difference(
         "other booleans",
-        "it takes `#T`, `#F` and a NUL byte",
+        "hiredis accepts `#T`, `#F` and a NUL byte as booleans",
         _any(lambda token: token.kind == 35 and token.line in (b"T", b"F", b"\0")),
         defect=True,
         of=HIREDIS,
     ),
     Difference(
         "keys that a dictionary cannot hold",
-        "refused by TypeError on purpose: that was the mending of a segmentation fault in 3.1.1",
+        "hiredis raises TypeError on purpose, which fixed a segmentation fault in 3.1.1",
         _any(_unhashable_key),
         of=HIREDIS,
     ),
     Difference(
         "null lengths of RESP2",
-        "it takes `$-1` and `*-1` for lengths and loses its place",
+        "redis-py's RESP3 parser reads `$-1` and `*-1` as lengths and gets out of sync",
         _any(_is_negative),
         defect=True,
         of=REDIS3,
@@ -313,7 +314,10 @@ DIFFERENCES: Final = (
 
 
 def comparable(units: list[Unit], left: Implementation, right: Implementation) -> int:
-    """How many leading units must be equal; counts the difference that ends the comparison."""
+    """Return the number of leading frames on which both parsers must agree.
+
+    Count one use of the known deviation that ends the comparison, if there is one.
+    """
     active = [each for each in DIFFERENCES if _holds(each, left, right)]
     declare(active)
     for index, unit in enumerate(units):
@@ -340,8 +344,8 @@ def _claims_too_many(data: bytes) -> bool:
 
 CLAIMS: Final = Exemption(
     "claimed counts that only memory refuses",
-    "hiredis reserves memory for all elements that a line claims before one arrives: within the "
-    "contract's limit the resource oracle finds that; above it, what happens is a matter of the "
-    "machine's memory (MemoryError, SystemError, or with 3.2.0 a null pointer followed)",
+    "hiredis reserves memory for all elements that a header announces. Within the contract's "
+    "limit, the resource oracle reports that. Above it, the result depends on the machine's "
+    "memory: MemoryError, SystemError, or a null pointer dereference in 3.2.0",
     _claims_too_many,
 )

@@ -1,24 +1,26 @@
-"""Check: what a client makes of well-formed replies, however they reach it.
+"""The `replies` check: a redis-py client returns the right value for every well-formed reply.
 
-A reply as a server documents it raises nothing; nothing of it is lost; its value does not depend
-on the parser, on asyncio, on a pipeline, on pushes before it, nor on decoding but for the texts.
-Protocols give the same value where the release promises it: `legacy_responses=False` is said to
-make the value independent of the protocol, and the default to have that of RESP2.
+A reply in a documented form must not cause an exception or lose data. The returned value must not
+depend on the parser, on asyncio, on a transaction or on a preceding push. `decode_responses` may
+only turn bytes into strings. Protocol versions must agree where redis-py documents that: the
+default must return the RESP2 value, and `legacy_responses=False` must make both versions equal.
 
-Malformed replies are not given: redis-py promises nothing of its callbacks there.
+Malformed replies are not sent, because redis-py guarantees nothing about its callbacks for them.
 """
 
 from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Iterator
-from typing import Any, Final
+import reprlib
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.resp import asked
 from fuzzfarm.targets.resp.catalogue.exchange import Exchange, leaves, older
 from fuzzfarm.targets.resp.clients import Clients, Way
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Push, Simple, encode
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WAYS: Final = (Way(2), Way(3), Way(None), Way(2, unified=True), Way(3, unified=True))
@@ -39,18 +41,28 @@ UNIFIED: Final = frozenset(
         *(b"CLIENT GETNAME", b"GEOHASH"),
     )
 )
-"""What the tables of redis-py's page "Migrate to Unified Responses" name."""
+"""The commands listed in the tables of redis-py's page "Migrate to Unified Responses"."""
 STEPS: Final = {
     "decode": "decode_responses",
     "asynchronous": "asyncio",
     "hiredis": "the parser in C",
     "pipelined": "a transaction",
 }
+_WORDING: Final = {
+    PAIRS[0][2]: "RESP3 and RESP2 return different values with legacy_responses=False",
+    PAIRS[1][2]: "the default client returns a different value than protocol=2",
+    "it depends on decode_responses": "decode_responses=True does not just turn bytes into strings",
+    "it depends on asyncio": "the asyncio client returns a different value than the blocking one",
+    "it depends on the parser in C": "hiredis returns a different value than the Python parser",
+    "it depends on a transaction": "the command returns a different value in a transaction",
+    "it depends on a push before it": "a push message before the reply changes the returned value",
+}
+"""The wording for the last part of each crash key that `_require_equal` makes."""
 CHANGES: Final[tuple[tuple[str, ...], ...]] = (
     *(("decode",), ("asynchronous",), ("hiredis",), ("pipelined",), ("asynchronous", "hiredis")),
     *(("decode", "hiredis"), ("decode", "asynchronous"), ("asynchronous", "pipelined")),
 )
-"""Taken one step after the other, so that the step that matters is named."""
+"""Sequences of client options. They are enabled one at a time, so a finding names its cause."""
 ERRORS: Final = (
     *("ERR unknown command 'x'", "ERR", "WRONGTYPE Operation against a key", "NOAUTH x.", "OOM x"),
     *("MOVED 3999 127.0.0.1:6381", "MOVED 3999 :6381", "MOVED 3999 ::1:6381", "NOPERM x", "BUSY"),
@@ -73,23 +85,46 @@ PUSHES: Final = (
     Push((Bulk(b"FAILED_OVER"), Integer(4), Array((Bulk(b"1"),)))),
     Push((Bulk(b"unheard-of"), Bulk(b"x"))),
 )
-"""Some tell of maintenance; the connection that had one is not used again."""
+"""Push messages to send before a reply.
+
+Some announce maintenance, so the connection is dropped afterwards.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Case:
-    """What is asked, and around it."""
+    """One test case: a command and its reply, with an optional error reply and preceding pushes."""
 
     name: str
     exchange: Exchange
     error: str
     pushes: tuple[Frame, ...]
     text: bool
-    """All of the reply is UTF-8, so that it can be decoded."""
+    """Whether the whole reply is valid UTF-8 and `decode_responses` applies to it."""
+
+
+class _Read(NamedTuple):
+    """The value that one client returned for the reply of a test case."""
+
+    way: Way
+    value: Any
+    pushes: tuple[Frame, ...] = ()
+
+
+class _Code(str):
+    """Source code, which a note shows without quotes."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return str(self)
 
 
 def check(data: bytes, clients: Clients) -> None:
-    """Violation when a promise is broken; anything undocumented that the client raises escapes."""
+    """Generate a reply from `data`, and raise Violation if a client returns a wrong value for it.
+
+    Exceptions that the client does not document propagate and count as crashes.
+    """
     said = asked.read(data)
     if said is None:
         return
@@ -101,15 +136,18 @@ def check(data: bytes, clients: Clients) -> None:
     if not clients.supports(exchange):
         return
     case = _Case(name.decode(), exchange, error, pushes, _is_text(exchange))
+    note("command", lambda: _call_text(exchange))
     if error:
         _require_error(clients, case, WAYS[base])
         return
     values = {way: _value(clients, case, way) for way in WAYS if clients.can(way)}
-    for value in values.values():
-        _require_whole(case, value)
+    for way, value in values.items():
+        _require_whole(clients, case, _Read(way, value))
     for left, right, what in PAIRS:
         if left in values and right in values and (name in UNIFIED or not left.unified):
-            _require_equal(case, values[left], values[right], what)
+            _require_equal(
+                clients, case, _Read(left, values[left]), _Read(right, values[right]), what
+            )
     if WAYS[base] in values:
         _require_change(clients, case, (WAYS[base], values[WAYS[base]]), change)
 
@@ -117,7 +155,7 @@ def check(data: bytes, clients: Clients) -> None:
 def _require_change(
     clients: Clients, case: _Case, seen: tuple[Way, Any], change: tuple[str, ...]
 ) -> None:
-    """The value is the same read in other ways, and behind a push."""
+    """Raise Violation if the options in `change` or a preceding push change the returned value."""
     way, value = before = seen
     for step in change:
         other = dataclasses.replace(before[0], **{step: True})
@@ -126,26 +164,46 @@ def _require_change(
             break
         changed = _value(clients, case, other)
         expected = _decoded(before[1]) if step == "decode" else before[1]
-        _require_equal(case, expected, changed, f"it depends on {STEPS[step]}")
+        what = f"it depends on {STEPS[step]}"
+        _require_equal(clients, case, _Read(before[0], expected), _Read(other, changed), what)
         before = other, changed
     if case.pushes and way.protocol == 3:
         behind = _value(clients, case, way, case.pushes)
         clients.forget(way)
-        _require_equal(case, value, behind, "it depends on a push before it")
+        what = "it depends on a push before it"
+        _require_equal(clients, case, _Read(way, value), _Read(way, behind, case.pushes), what)
 
 
 def _value(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
-    """What the client makes of the reply; Violation where it says that it is none."""
+    """Return the client's value for the reply. Raise Violation if the client rejects the reply."""
     try:
         return _ask(clients, case, way, pushes)
     except clients.errors.RedisError as error:
         raise Violation(
-            f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
-            f"{way}: {error}",
+            f"replies: {case.name}: the client rejects a well-formed reply",
+            f"{type(error).__name__}: {error}",
+            key=f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
         ) from error
 
 
 def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
+    exchange = case.exchange
+
+    def call(client: Any) -> Any:
+        if exchange.read is not None:
+            return exchange.read(client)
+        return getattr(client, exchange.method)(*exchange.arguments, **exchange.options)
+
+    replies = _encoded(clients, case, way, pushes)
+    try:
+        return clients.ask(way, call, replies)
+    except BaseException:
+        _note_reply(clients, case, way, pushes)
+        raise
+
+
+def _encoded(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...]) -> list[bytes]:
+    """Return the bytes with which the server answers each command of this client."""
     exchange = case.exchange
     resp2 = way.protocol == 2 or (way.protocol is None and not clients.unifies)
     null = b"$-1\r\n" if resp2 else b"_\r\n"
@@ -153,26 +211,34 @@ def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()
     def wire(frame: Frame) -> bytes:
         return encode(frame, null)
 
-    def call(client: Any) -> Any:
-        if exchange.read is not None:
-            return exchange.read(client)
-        return getattr(client, exchange.method)(*exchange.arguments, **exchange.options)
-
     frame: Frame = exchange.reply
     if resp2:
         frame = older(exchange.older or frame)
     said = b"-%b\r\n" % case.error.encode() if case.error else wire(frame)
-    before = b"".join(map(wire, pushes))
-    replies = [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
     if way.pipelined:
-        queued = [wire(Simple("OK")), wire(Simple("QUEUED"))]
-        # A transaction is sent in one go: the answers come one after the other.
-        replies = [*queued, b"*1\r\n" + said]
-    return clients.ask(way, call, replies)
+        # The client sends MULTI, the command and EXEC together, and each gets one reply.
+        return [wire(Simple("OK")), wire(Simple("QUEUED")), b"*1\r\n" + said]
+    before = b"".join(map(wire, pushes))
+    return [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
+
+
+def _note_reply(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> None:
+    """Note the bytes that one client received.
+
+    Up to eight clients read each reply, so only those involved in a failure are noted.
+    """
+    note(f"reply received by {way}", lambda: b"".join(_encoded(clients, case, way, pushes)))
+
+
+def _call_text(exchange: Exchange) -> _Code:
+    """Return the client call of an exchange as Python code."""
+    options = (f"{name}={value!r}" for name, value in exchange.options.items())
+    arguments = ", ".join((*map(repr, exchange.arguments), *options))
+    return _Code(exchange.read_as or f"client.{exchange.method}({arguments})")
 
 
 def _require_error(clients: Clients, case: _Case, way: Way) -> None:
-    """An error reply is raised as one of the documented errors, with what it says."""
+    """Raise Violation unless an error reply raises a RedisError, with the right redirect target."""
     if not clients.can(way):
         return
     try:
@@ -181,42 +247,92 @@ def _require_error(clients: Clients, case: _Case, way: Way) -> None:
         slot = getattr(error, "slot_id", None)
         if slot is not None and (slot, getattr(error, "port", None)) != (3999, 6381):
             raise Violation(
-                "replies: an error tells another node", f"{case.error}: {error}"
+                "replies: the exception for a cluster redirect has the wrong slot or port",
+                key="replies: an error tells another node",
+                expected={"slot_id": 3999, "port": 6381},
+                actual={"slot_id": slot, "port": getattr(error, "port", None)},
             ) from error
         return
-    raise Violation("replies: an error is not raised", f"{case.name}: {case.error}: {value!r}")
+    _note_reply(clients, case, way)
+    raise Violation(
+        "replies: the client returns a value for an error reply instead of raising",
+        case.name,
+        key="replies: an error is not raised",
+        actual=value,
+    )
 
 
-def _require_whole(case: _Case, value: Any) -> None:
-    """The value is of the documented type and holds all that the reply says."""
-    exchange = case.exchange
+def _require_whole(clients: Clients, case: _Case, read: _Read) -> None:
+    """Raise Violation unless the value has the documented type and all the data of the reply."""
+    exchange, value = case.exchange, read.value
+
+    def violation(summary: str, detail: str, *, key: str) -> Violation:
+        _note_reply(clients, case, read.way)
+        start = f"replies: {case.name}"
+        return Violation(f"{start}: {summary}", detail, key=f"{start}: {key}", actual=value)
+
     if exchange.kinds and type(value) not in exchange.kinds and value is not None:
         found = type(value).__name__
-        raise Violation(f"replies: {case.name}: a {found} is not documented", repr(value)[:200])
+        raise violation(
+            "the returned value has an undocumented type",
+            f"{found} instead of {' or '.join(kind.__name__ for kind in exchange.kinds)}",
+            key=f"a {found} is not documented",
+        )
     if exchange.size is not None and (value is None or len(value) != exchange.size):
-        raise Violation(
-            f"replies: {case.name}: another number of entries",
-            f"{exchange.size} in {repr(value)[:200]}",
+        raise violation(
+            "the returned value has the wrong number of entries",
+            f"expected {exchange.size}",
+            key="another number of entries",
         )
     kept = leaves(exchange.reply) if exchange.kept is None else exchange.kept
     missing = collections.Counter(map(_plain, kept))
     missing.subtract(map(_plain, _parts(value)))
     lost = [word for word, times in missing.items() if times > 0]
     if lost:
-        raise Violation(
-            f"replies: {case.name}: loses a part of the reply", f"{lost[:3]} of {repr(value)[:200]}"
+        raise violation(
+            "the returned value lacks data from the reply",
+            f"missing {lost[:3]}",
+            key="loses a part of the reply",
         )
 
 
-def _require_equal(case: _Case, left: Any, right: Any, what: str) -> None:
-    if not _same(left, right):
+def _require_equal(clients: Clients, case: _Case, left: _Read, right: _Read, what: str) -> None:
+    """Raise Violation unless `right` has the same value as `left`. `what` ends the crash key."""
+    if not _same(left.value, right.value):
+        for read in (left, right):
+            _note_reply(clients, case, read.way, read.pushes)
         raise Violation(
-            f"replies: {case.name}: {what}", f"{repr(right)[:200]} for {repr(left)[:200]}"
+            f"replies: {case.name}: {_WORDING[what]}",
+            _first_difference(left.value, right.value),
+            key=f"replies: {case.name}: {what}",
+            expected=left.value,
+            actual=right.value,
         )
+
+
+def _first_difference(expected: Any, actual: Any, path: str = "value") -> str:
+    """Describe where two values first differ, which a report may cut out of long values.
+
+    >>> _first_difference({"a": [1, b"2"]}, {"a": [1, 2.0]})
+    "value['a'][1] is 2.0, not b'2'"
+    """
+    keys: Iterable[Any] = ()
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        if missing := [key for key in expected if key not in actual]:
+            return f"{path} has no key {missing[0]!r}"
+        keys = expected
+    elif isinstance(expected, list | tuple) and type(actual) is type(expected):
+        keys = range(len(expected)) if len(expected) == len(actual) else ()
+    for key in keys:
+        if not _same(expected[key], actual[key]):
+            return _first_difference(expected[key], actual[key], f"{path}[{key!r}]")
+    if type(actual) is not type(expected) and isinstance(expected, dict | list | tuple | set):
+        return f"{path} has the type {type(actual).__name__}, not {type(expected).__name__}"
+    return f"{path} is {reprlib.repr(actual)}, not {reprlib.repr(expected)}"
 
 
 def _same(left: Any, right: Any) -> bool:
-    """Equal, and of the same types all the way down."""
+    """Return whether two values are equal and have the same types at every level."""
     if type(left) is not type(right):
         return False
     if isinstance(left, dict):
@@ -229,7 +345,7 @@ def _same(left: Any, right: Any) -> bool:
 
 
 def _decoded(value: Any) -> Any:
-    """`value` with its bytes as text."""
+    """Return `value` with all bytes in it decoded to strings."""
     match value:
         case bytes():
             return value.decode()
@@ -242,7 +358,7 @@ def _decoded(value: Any) -> Any:
 
 
 def _parts(value: Any) -> Iterator[object]:
-    """Every text and number in `value`, keys too."""
+    """Yield every string and number in `value`, including dictionary keys."""
     match value:
         case dict():
             for key, part in value.items():
@@ -256,7 +372,10 @@ def _parts(value: Any) -> Iterator[object]:
 
 
 def _plain(value: object) -> object:
-    """A number where it reads as one, else text: protocols differ in how they say numbers."""
+    """Normalize a scalar to a number if possible, else a string.
+
+    RESP2 sends many numbers as text.
+    """
     if isinstance(value, bytes):
         value = value.decode("utf-8", "replace")
     if isinstance(value, str):

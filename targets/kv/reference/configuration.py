@@ -1,4 +1,4 @@
-"""The configuration file of the reference server: its JSON Schema, and what it means."""
+"""The JSON Schema and the reader for the reference server's configuration file."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.reference.settings import Compression, Eviction, Settin
 SIZE: Final = r"^(0|[1-9][0-9]{0,5})(KB|MB|GB)?$"
 SCHEMA: Final[Mapping[str, Any]] = {
     "$schema": "https://json-schema.org/draft/2020-12/schema",
-    "title": "Configuration of the farm's key-value server",
+    "title": "Configuration of fuzzfarm's reference key-value server",
     "type": "object",
     "additionalProperties": False,
     "properties": {
@@ -20,12 +20,12 @@ SCHEMA: Final[Mapping[str, Any]] = {
             "type": "integer",
             "minimum": 0,
             "maximum": 65535,
-            "description": "TCP port on 127.0.0.1; 0: any that is free",
+            "description": "The TCP port on 127.0.0.1, or 0 for any free port.",
         },
         "memory": {
             "type": "string",
             "pattern": SIZE,
-            "description": "what keys and values may take; 0: any size",
+            "description": "The memory limit for keys and values, or 0 for no limit.",
         },
         "eviction": {"enum": list(get_args(Eviction))},
         "compression": {"enum": list(get_args(Compression))},
@@ -37,29 +37,32 @@ SCHEMA: Final[Mapping[str, Any]] = {
     "if": {"properties": {"tenants": {"const": True}}, "required": ["tenants"]},
     "then": {"properties": {"password": {"minLength": 1}}, "required": ["password"]},
 }
-"""Schema of a configuration. Tenants need a secret: without one, all would share a store."""
+"""The schema of the configuration.
+
+Tenants require a password, or they would all share one store.
+"""
 _UNITS: Final = {None: 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30}
 
 
 class ConfigurationError(ValueError):
-    """The error of a configuration that cannot be used; its text names the setting."""
+    """The configuration is invalid. The message names the setting."""
 
 
 def read(text: str) -> tuple[Settings, int]:
-    """The settings, and the port. ConfigurationError for everything that the schema refuses."""
+    """Parse a configuration into settings and a port. Raise ConfigurationError if it is invalid."""
     try:
         told = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise ConfigurationError(f"the configuration is no JSON: {error}") from None
+        raise ConfigurationError(f"the configuration is not valid JSON: {error}") from None
     if not isinstance(told, dict):
-        raise ConfigurationError("the configuration must be an object: {}")
+        raise ConfigurationError("the configuration must be a JSON object, such as {}")
     known = SCHEMA["properties"]
     for name, value in told.items():
         if name not in known:
-            raise ConfigurationError(f"{name!r} is no setting: there are {', '.join(known)}")
+            raise ConfigurationError(f"{name!r} is not a setting: use one of {', '.join(known)}")
         _must_fit(name, value, known[name])
     if told.get("tenants") and not told.get("password"):
-        raise ConfigurationError("tenants need a password: their common secret")
+        raise ConfigurationError("tenants need a password: set one, as the secret for all tenants")
     values = {name: value for name, value in told.items() if name not in ("port", "memory")}
     if "memory" in told:
         values["memory_bytes"] = _size(told["memory"])
@@ -71,7 +74,7 @@ def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
         fits = isinstance(value, str) and value in wanted["enum"]
         told = f"one of {', '.join(wanted['enum'])}"
     elif wanted["type"] == "integer":
-        # JSON Schema takes 5.0 for a whole number, too.
+        # JSON Schema also accepts 5.0 as an integer.
         whole = isinstance(value, int | float) and not isinstance(value, bool) and value % 1 == 0
         fits = whole and wanted["minimum"] <= value <= wanted["maximum"]
         told = f"a whole number from {wanted['minimum']} to {wanted['maximum']}"
@@ -80,12 +83,12 @@ def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
     else:
         fits = isinstance(value, str) and len(value) <= wanted.get("maxLength", len(value))
         fits = fits and re.search(wanted.get("pattern", ""), value) is not None
-        told = "a size, e.g. 256MB" if name == "memory" else "a text"
+        told = "a size, e.g. 256MB" if name == "memory" else "a string"
     if not fits:
         raise ConfigurationError(f"{name} = {json.dumps(value)[:80]}: give {told}")
 
 
 def _size(text: str) -> int:
     found = re.search(SIZE, text)
-    assert found is not None  # `_must_fit` looked
+    assert found is not None  # `_must_fit` has checked the pattern
     return int(found[1]) * _UNITS[found[2]]

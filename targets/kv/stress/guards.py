@@ -1,4 +1,4 @@
-"""What only a server that can be configured shows: compression, tenants, and too little memory."""
+"""The scenarios that need a configurable server: compression, tenants and the memory limit."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.talk import Refusal, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Configured = Callable[[Mapping[str, Any]], Private]
-"""Function from a configuration to a server that has it, started when first asked."""
+"""A function that returns a server with the given configuration, which starts on first use."""
 VALUES: Final = 10_000
 TENANTS: Final = 10
 WRITES: Final = 1000
@@ -26,7 +26,7 @@ LIBRARIES: Final = {"gzip": "zlib", "zstd": "zstandard", "brotli": "brotli"}
 
 
 def compression(start: Configured, scale: float) -> str:
-    """10,000 values for each way to compress come back byte for byte; how small they were."""
+    """Check that 10,000 values survive each compression algorithm, and return the ratios."""
     told = []
     for way, library in LIBRARIES.items():
         if importlib.util.find_spec(library) is None:
@@ -44,7 +44,7 @@ def compression(start: Configured, scale: float) -> str:
 
 
 def tenants(start: Configured, scale: float) -> str:
-    """10 tenants write 1,000 keys of the same names at once; each reads its own, nobody others'."""
+    """Have 10 tenants write the same 1,000 key names at once, and check that they are isolated."""
     server = start({"password": SECRET, "tenants": True})
     hosts = [b"shop.example-%d" % number for number in range(TENANTS)]
     writes = max(10, int(WRITES * scale))
@@ -57,14 +57,18 @@ def tenants(start: Configured, scale: float) -> str:
         password = password_of(SECRET, other)
         for refused in ((b"GET", b"t0"), (b"AUTH", host, password), (b"GET", b"t0")):
             if not isinstance(stranger.ask(*refused), Refusal):
-                raise Violation("stress: tenants: a stranger is let in", str(refused))
+                raise Violation(
+                    "stress: tenants: a client without valid credentials is not rejected",
+                    f"the server accepted {refused}",
+                    key="stress: tenants: a stranger is let in",
+                )
     stranger.close()
     server.stop()
-    return f"{TENANTS} tenants, {writes:,} keys each, none saw another's"
+    return f"{TENANTS} tenants, {writes:,} keys each, all isolated"
 
 
 def memory(server: Private, scale: float) -> str:
-    """A server of 10 MB is filled until it refuses: then old data stays as it was."""
+    """Fill a 10 MB server until it rejects writes, and check that the stored data is intact."""
     talk = server.connect()
     kept: list[int] = []
     refused = 0
@@ -74,25 +78,34 @@ def memory(server: Private, scale: float) -> str:
         reply = talk.ask(b"SET", b"m%d" % number, value + b"%d" % number)
         if isinstance(reply, Refusal):
             if reply.kind != "OOM":
-                raise Violation("stress: memory: another error than OOM", reply.decode())
+                raise Violation(
+                    "stress: memory: a write fails with an error other than OOM",
+                    reply.decode(),
+                    key="stress: memory: another error than OOM",
+                )
             refused += 1
-        else:  # one may fit again behind a refused one: a client's buffers are memory, too
+        else:  # a write may fit after a rejected one, because client buffers count as memory too
             kept.append(number)
     if not refused:
         raise Violation(
-            "stress: memory: the limit is not kept", f"{len(kept)} values of {VALUE_BYTES}"
+            "stress: memory: the server exceeds its memory limit",
+            f"it stored {len(kept):,} values of {VALUE_BYTES:,} bytes in {LIMIT_MB} MB",
+            key="stress: memory: the limit is not kept",
         )
     if not isinstance(talk.ask(b"SET", b"m0", value * 2), Refusal):
-        raise Violation("stress: memory: a value grows where there is no room")
+        raise Violation(
+            "stress: memory: a full server lets an existing value grow",
+            key="stress: memory: a value grows where there is no room",
+        )
     for number in kept:
         if talk.ask(b"GET", b"m%d" % number) != value + b"%d" % number:
             raise Violation("stress: memory: old data is lost or changed", f"key {number}")
     talk.close()
-    return f"{len(kept):,} values kept, {refused:,} refused"
+    return f"{len(kept):,} values stored, {refused:,} rejected"
 
 
 def _values(count: int) -> Iterator[bytes]:
-    """Texts of different lengths, every tenth of them bytes without any order."""
+    """Yield compressible values of varying length. Every tenth value is random bytes instead."""
     rng = random.Random(1)
     words = [rng.randbytes(4).hex().encode() for _ in range(200)]
     for number in range(count):

@@ -155,7 +155,7 @@ def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
         assert client.cursor().execute("SELECT 1 UNION SELECT 2") == 2
     rig = subjects.at_address(address)
     play(rig, "dead-recycled")
-    with pytest.raises(Violation, match="the variable of the one before"):
+    with pytest.raises(Violation, match="the previous client's variable"):
         integration.check(b"isolation", rig)
     proxy.stop()
     with pytest.raises(ServerGoneError, match=r"the proxy at .*start it again.*last input"):

@@ -55,6 +55,16 @@ def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
         play(name)
 
 
+def test_a_finding_shows_the_state_of_each_node() -> None:
+    with faults.planted("acknowledges-early"), pytest.raises(Violation) as raised:
+        play("acknowledges-early")
+    assert raised.value.oracle == "cluster: a row is lost that was told to count"
+    assert str(raised.value).startswith("cluster: an acknowledged row is lost: k0")
+    states = raised.value.__notes__[-1].splitlines()
+    assert [line.partition(":")[0] for line in states] == ["a", "b", "c"]
+    assert sum(": primary in epoch 2, " in line for line in states) == 1
+
+
 def test_the_reference_survives() -> None:
     machines.run(machine(reference()), 3, 1)
 
