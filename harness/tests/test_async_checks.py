@@ -157,7 +157,9 @@ def test_a_generator_is_rejected_in_one_line(farm: Farm) -> None:
     """Its body would never run, so the run would pass without testing anything."""
     done = farm.fuzz("run", "queue:lazy", "--executions", "3", "--jobs", "1")
     assert done.code == 2
-    assert "checks:lazy gives a generator, whose code would never run" in done.stdout + done.stderr
+    assert (
+        "checks:lazy returns a generator, whose code would never run" in done.stdout + done.stderr
+    )
     assert not farm.crashes
 
 
@@ -169,6 +171,6 @@ def test_the_contract_sees_what_asynchronous_checks_raise(farm: Farm) -> None:
     )
     command = [sys.executable, "-c", program]
     ran = subprocess.run(command, cwd=farm.project, capture_output=True, text=True, check=True)
-    expected = ("KeyError", "OverflowError", "BufferError", "gives a generator")
+    expected = ("KeyError", "OverflowError", "BufferError", "returns a generator")
     problems = ran.stdout.splitlines()
     assert all(text in line for text, line in zip(expected, problems, strict=True)), problems

@@ -194,7 +194,7 @@ def test_what_cannot_be_installed_is_told(
         ("x==", "malformed requirement"),
         ("./folder", "malformed requirement"),
         ("-r file", "malformed requirement"),
-        ("x @ https://host.invalid/x.whl", "is an address"),
+        ("x @ https://host.invalid/x.whl", "is a URL or path"),
         ("SQLParse<1", "names the subject's own package, which is pinned to 0.5.0"),
     ],
 )

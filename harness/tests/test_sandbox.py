@@ -184,8 +184,8 @@ def test_settings_and_declarations_allow_just_their_paths(tmp_path, declared, se
 @pytest.mark.parametrize(
     ("settings", "variable", "line"),
     [
-        ('write = "out"', "", "write = 'out': give a list of texts"),
-        ("netwerk = true", "", "has 'netwerk'; there are: write, network, tests"),
+        ('write = "out"', "", "write = 'out' has the wrong type: give a list of non-empty strings"),
+        ("netwerk = true", "", "has the unknown key 'netwerk': use write, network, tests"),
         ('write = ["pyproject.toml/a"]', "", "cannot be created: Not a directory"),
         ("", "maybe", "FUZZ_SANDBOX=maybe is not a mode: use on, python or off"),
     ],

@@ -50,6 +50,6 @@ def test_a_misspelt_setting_is_named_and_stops_nothing_else(mine) -> None:
     file = mine.project / "pyproject.toml"
     file.write_text('[tool.fuzzfarm]\ntarget = ["examples"]\n', encoding="utf-8")
     done = mine.fuzz("run", "menu", "--executions", "20")
-    assert (done.code, "has no setting 'target': there are targets," in done.line) == (2, True)
+    assert (done.code, "has no setting 'target': use targets," in done.line) == (2, True)
     file.write_text('[tool.fuzzfarm]\ntargets = ["examples"]\nnote = 1\n', encoding="utf-8")
     assert mine.fuzz("run", "m*u", "--executions", "20").code == mine.fuzz("list").code == 0

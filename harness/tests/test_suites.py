@@ -35,8 +35,8 @@ FAILING = {
     "TestLock::runTest": "AssertionError in test_own.Lock.third: the lock opens",
 }
 LEFT_OUT = {
-    "test_expected": "expected to fail: marked so",
-    "TestOfClass::test_of_a_known_bug": "expected to fail: marked so",
+    "test_expected": "expected to fail: marked with xfail or expectedFailure",
+    "TestOfClass::test_of_a_known_bug": "expected to fail: marked with xfail or expectedFailure",
     "test_skipped": "skipped: not today",
     "test_with_a_broken_fixture": "setup failed: no such device",
     "test_with_a_fixture_that_leaves": "setup failed: no database",
@@ -219,8 +219,8 @@ def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
 @pytest.mark.parametrize(
     ("code", "options", "why"),
     [
-        ("def test_plain(): pass\n", "", "no Hypothesis test among the 1 that it collects"),
-        ("def test_plain(): pass\n", " -k rare", "options leave out 1"),
+        ("def test_plain(): pass\n", "", "no Hypothesis test among the 1 collected tests"),
+        ("def test_plain(): pass\n", " -k rare", "options deselect 1"),
         ("import nowhere\n", "", "No module named 'nowhere'"),
         ("import pytest\npytest.skip('no cat', allow_module_level=True)", "", "Skipped: no cat"),
         ("", "", "no Hypothesis test among the 0"),
