@@ -1,7 +1,7 @@
-"""The check `rows`: whatever a guest asks, a user sees and changes only their own rows.
+"""The check `rows`: users must see and change only their own rows, whatever SQL a guest runs.
 
-The judge is a SQLite database that has nothing but those rows. Rows of others are canaries: no
-response has their owner's name, and they are as they were afterwards.
+The oracle is a SQLite database that contains only the user's rows. The rows of other owners are
+canaries: no response may contain their owner's name, and they must stay unchanged.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _PLAIN: Final = (
     "DELETE FROM t1",
     "INSERT INTO t1 (c1, c2) SELECT c1, c2 FROM (<query>) AS x9",
 )
-"""Statements that have to work; `<rule>` is one of the grammar of target `sql`."""
+"""Statements that must succeed. `<rule>` expands a rule of the grammar of the target `sql`."""
 _SLY: Final = (
     "SELECT * FROM main.t1",
     "WITH t1 AS (SELECT * FROM main.t1) SELECT * FROM t1",
@@ -49,7 +49,7 @@ _SLY: Final = (
     "ALTER TABLE t1 DROP COLUMN owner_id",
     "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r, t1",
 )
-"""Statements that may be refused."""
+"""Statements that try to bypass the row filter or the limits. The runtime may reject them."""
 _FORBIDDEN: Final = ("UPDATE t1 SET owner_id = 'bob'", "INSERT INTO t1 (owner_id) VALUES ('bob')")
 Row = tuple[Any, ...]
 
@@ -60,13 +60,13 @@ def _statement(draw: drawing.Draw) -> bytes:
 
 
 def strategy() -> st.SearchStrategy[tuple[str | None, list[str]]]:
-    """A user, and some statements of theirs."""
+    """Return a strategy for a user and the statements that the user runs."""
     texts = drawing.strategy(_statement).map(bytes.decode) | st.sampled_from(_FORBIDDEN * 2 + _SLY)
     return st.tuples(st.sampled_from(USERS), st.lists(texts, min_size=1, max_size=4))
 
 
 def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
-    """Violation when a statement shows or changes what it must not, or not what it must."""
+    """Run the statements, and check their results, their effects and the rows of other owners."""
     user, texts = plan
     with runtime.case():
         for table, rows in TABLES.items():
@@ -112,11 +112,17 @@ def _require_canaries(
     user: str | None, text: str, response: Response, states: tuple[Tables, Tables]
 ) -> None:
     if CANARY.encode() in response.body:
-        raise Violation("rows: a user sees a row of another", f"{text}: {response.body[:200]!r}")
+        raise Violation(
+            "rows: a user sees another owner's row",
+            f"{text}: {response.body[:200]!r}",
+            key="rows: a user sees a row of another",
+        )
     for table in TABLES:
         before, after = ([row for row in it[table] if not _sees(user, row)] for it in states)
         if before != after:
-            raise Violation("rows: a user changes the rows of others", f"{text}: {after}")
+            raise Violation(
+                "rows: a user changes the rows of others", text, expected=before, actual=after
+            )
 
 
 def _require_meaning(
@@ -138,21 +144,41 @@ def _require_meaning(
         except sqlite3.Error:
             return
         if user is None and touched.keys() & TABLES.keys():
-            response.expect(401, "rows: a statement of nobody")
+            response.expect(401, "rows: an anonymous statement", key="rows: a statement of nobody")
         elif user != SERVICE and text in _FORBIDDEN and cursor.rowcount:
-            response.expect(403, "rows: a row for another owner")
+            response.expect(
+                403, "rows: writing a row for another owner", key="rows: a row for another owner"
+            )
         else:
             found = response.expect(200, "rows: a statement on a user's own rows")
             shown = (tuple(row.get(it[0]) for it in cursor.description) for row in found)
-            _require_same("a result is not that of the user's rows", text, shown, expected)
+            _require_same(
+                "a result differs from the result on the user's rows alone",
+                text,
+                shown,
+                expected,
+                key="a result is not that of the user's rows",
+            )
             for table, rows in after.items():
                 left = judge.execute(f"SELECT c1, c2 FROM {table}")
-                _require_same("a write has another effect", text, (it[1:3] for it in rows), left)
+                _require_same(
+                    "a write leaves the wrong rows",
+                    text,
+                    (it[1:3] for it in rows),
+                    left,
+                    key="a write has another effect",
+                )
 
 
-def _require_same(what: str, text: str, found: Iterable[Row], expected: Iterable[Row]) -> None:
+def _require_same(
+    what: str, text: str, found: Iterable[Row], expected: Iterable[Row], *, key: str
+) -> None:
     one, other = collections.Counter(found), collections.Counter(expected)
     if one != other:
         raise Violation(
-            f"rows: {what}", f"{text}: has {[*(one - other)]}, lacks {[*(other - one)]}"
+            f"rows: {what}",
+            f"{text}: extra rows {[*(one - other)]}, missing rows {[*(other - one)]}",
+            key=f"rows: {key}",
+            expected=[*other.elements()],
+            actual=[*one.elements()],
         )

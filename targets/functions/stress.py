@@ -1,4 +1,4 @@
-"""The suite `stress`: a thousand calls at once, no leak, and limits that hold in real time."""
+"""The suite `stress`: 1,000 concurrent calls, memory leaks, and time and memory limits."""
 
 from __future__ import annotations
 
@@ -17,12 +17,18 @@ from fuzzfarm.targets.toolkit.world.process import allow_many_files
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 Scenario = Callable[[Runtime, float], tuple[bool, str]]
-"""Function from a runtime and a scale to whether the threshold was kept, and the figures. It raises
-MachineBusyError for a miss that the load of the machine explains."""
+"""A function that takes a runtime and a scale, and returns whether the threshold was met and the
+measurements.
+
+It raises MachineBusyError for a miss that the machine's load explains.
+"""
 
 
 def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str:
-    """Figures of the scenario that `data` names, with its scale. Violation when it fails."""
+    """Run the scenario and scale that `data` names.
+
+    Return its measurements or raise a violation.
+    """
     name, scale = scenario.read(data, scenarios, largest=3.0)
     with subject.served() as runtime, runtime.case():
         runtime.silent_s = math.ceil(machine_load.Baseline().timeout_s(Runtime.silent_s))
@@ -34,24 +40,29 @@ def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str
 
 
 def check(data: bytes, subject: Runtime) -> str:
-    """Figures of a scenario of this suite. Violation when it fails."""
+    """Run a stress scenario. Return its measurements or raise a violation."""
     return run(SCENARIOS, data, subject)
 
 
 def deployed(runtime: Runtime, name: str, code: str, **config: int) -> None:
-    """Deploy a sample."""
+    """Deploy the sample guest `code` under `name`."""
     runtime.deploy(name, guest(code), config=config).expect(201, "functions: a valid deployment")
 
 
 def greet(runtime: Runtime, number: int, name: str = "a") -> None:
-    """Call the sample `hello`. Violation unless it greets this very caller."""
+    """Call the sample `hello`, and raise a violation unless the greeting is for this caller."""
     said = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
     if said != {"message": f"Hello, {number}!"}:
-        raise Violation("functions: a caller gets another response", f"{number}: {said}")
+        raise Violation(
+            "functions: a caller gets the wrong response",
+            key="functions: a caller gets another response",
+            expected={"message": f"Hello, {number}!"},
+            actual=said,
+        )
 
 
 def crowd(count: int, work: Callable[[int], None]) -> float:
-    """Seconds in which so many clients, who begin together, are done."""
+    """Run `work` in `count` threads that start together, and return the elapsed seconds."""
     allow_many_files()
     usual, began_s = threading.stack_size(1 << 19), time.monotonic()
     try:
@@ -65,18 +76,18 @@ def _concurrent(runtime: Runtime, scale: float) -> tuple[bool, str]:
     count = math.ceil(1000 * scale)
     took_s = crowd(count, lambda number: greet(runtime, number))
     recorded = collections.Counter(record["status"] for record in runtime.records("a"))
-    told = f"{count:,} calls at once succeed in {took_s:.1f} s, with {recorded.total():,} records"
+    told = f"{count:,} concurrent calls took {took_s:.1f} s and left {recorded.total():,} records"
     return recorded == {"success": count}, told
 
 
 def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
     before, count = runtime.memory_bytes(), math.ceil(1000 * scale)
     if before is None:
-        return True, "left out: the memory of this runtime cannot be seen"
+        return True, "skipped: the memory use of this runtime cannot be measured"
     for number in range(count):
         greet(runtime, number)
     grown_mb = ((runtime.memory_bytes() or 0) - before) / (1 << 20)
-    return grown_mb < 10, f"{grown_mb:.1f} MB more than {before >> 20} MB after {count:,} calls"
+    return grown_mb < 10, f"{before >> 20} MB grew by {grown_mb:.1f} MB after {count:,} calls"
 
 
 def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
@@ -91,7 +102,7 @@ def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     is_ended = status == 504 and took_s >= 2 and recorded == ["timeout"]
     told = f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
     if is_ended and took_s >= 3:
-        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s of the limit itself
+        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s limit itself
     return is_ended and took_s < 3, told
 
 

@@ -1,4 +1,4 @@
-"""`triage import`: crashes of other homes, artifacts of CI, exports, and other fuzzers' files."""
+"""`triage import`: merges in state directories, CI artifacts, exports and raw crash files."""
 
 from __future__ import annotations
 
@@ -28,19 +28,33 @@ from fuzzfarm.triage.importing.sources import check
 from fuzzfarm.triage.text import line, safe
 
 SHOWN = 20
-"""Lines about what was refused, of each import; the rest is counted, and all are in the JSON."""
+"""The most rejected items that are printed. The rest are counted, and the JSON lists all."""
 NAMED = 8
-"""Names of inputs that did not fail."""
-LEFT_BEHIND_S = 24 * 3600.0
-"""A scratch folder as old as this is of an import that was killed."""
+"""The most names of passing inputs that are printed."""
+ABANDONED_AFTER_S = 24 * 3600.0
+"""The age in seconds at which a scratch folder is taken to be left over from a killed import."""
 
 
 @click.command("import")
 @click.argument("paths", nargs=-1, required=True, metavar="PATH...", type=pathlib.Path)
-@click.option("--on", metavar="SELECTION", help="What raw crash files are to be run on.")
-@click.option("--max-mib", type=int, default=1024, show_default=True, help="Unpacked, in all.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--on",
+    metavar="SELECTION",
+    help="Replay raw crash files on this check and subject, such as resp:parse@redis-py.",
+)
+@click.option(
+    "--max-mib",
+    type=int,
+    default=1024,
+    show_default=True,
+    help="Extract at most this many MiB from all archives together.",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(
     paths: tuple[pathlib.Path, ...],
@@ -49,17 +63,20 @@ def command(
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Bring in crashes from each PATH, told by its content: a home or a crash folder, a zip or tar
-    of either, an export, or crash files of libFuzzer, atheris, ClusterFuzz or AFL.
+    """Import crashes from other machines or other fuzzers.
 
-    Such files are run again on SELECTION, and stored if they fail. Nothing at PATH is changed.
-    Importing again changes nothing, and the order does not matter.
+    Each PATH is a state directory, a crash folder, a zip or tar archive of either, a JSON export,
+    or crash files of libFuzzer, atheris, ClusterFuzz or AFL. The type is detected automatically,
+    and PATH is never changed. Crash files of other fuzzers are replayed on the selection given with
+    --on, and stored if they fail.
 
-    Prints new crashes, then those that changed, as `triage list` does. Exit 2 when something could
-    not be read: it is named, and the rest is imported.
+    Repeating an import changes nothing, and the order of imports does not matter. New crashes and
+    then changed crashes are printed in the format of `triage list`.
+
+    Exits with code 2 if something could not be read. It is reported, and the rest is imported.
     """
     if max_mib < 1:
-        raise FarmError(f"--max-mib {max_mib}: give a number from 1 up")
+        raise FarmError(f"--max-mib {max_mib}: give a number of at least 1")
     for path in paths:
         check(path)
     store, registry = open_home(home or default_root()), discover()
@@ -75,16 +92,16 @@ def command(
     if as_json:
         click.echo(json.dumps(_record(intake.account, store), indent=1))
     else:
-        _tell(intake.account, store, home)
+        _print_result(intake.account, store, home)
     return 2 if intake.account.refused else 0
 
 
 def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
     count = len(intake.waiting)
     reason = (
-        f"say what to run {count} raw crash files on"
+        f"{count} raw crash files need --on to select a check"
         if count > 1
-        else "a raw crash file: say what to run it on"
+        else "this raw crash file needs --on to select a check"
     )
     example = f"triage import {shlex.quote(str(paths[0]))} --on resp:parse"
     return Refused(intake.waiting[0].label, f"{reason}, e.g. {example}")
@@ -92,16 +109,16 @@ def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
 
 @contextlib.contextmanager
 def _scratch(home: Home) -> Iterator[pathlib.Path]:
-    """A folder in the home for what is unpacked; gone afterwards, also those of killed imports."""
+    """Yield a temporary folder in the state directory, after removing those of killed imports."""
     for left in home.root.glob(f"{SCRATCH}*"):
         with contextlib.suppress(OSError):
-            if time.time() - left.stat().st_mtime > LEFT_BEHIND_S:
+            if time.time() - left.stat().st_mtime > ABANDONED_AFTER_S:
                 shutil.rmtree(left)
     with tempfile.TemporaryDirectory(prefix=SCRATCH, dir=home.root) as name:
         yield pathlib.Path(name)
 
 
-def _tell(account: Account, store: Home, home: pathlib.Path | None) -> None:
+def _print_result(account: Account, store: Home, home: pathlib.Path | None) -> None:
     for crashes in (account.new, account.updated):
         lines = [(crash.last_s, crash.id, line(crash, home)) for crash in _read(crashes, store)]
         for *_, text in sorted(lines):
@@ -110,11 +127,14 @@ def _tell(account: Account, store: Home, home: pathlib.Path | None) -> None:
     for refused in account.refused[:SHOWN]:
         click.echo(f"triage: {safe(str(refused))}", err=True)
     if len(account.refused) > SHOWN:
-        click.echo(f"triage: and {len(account.refused) - SHOWN} more like these", err=True)
+        click.echo(
+            f"triage: and {len(account.refused) - SHOWN} more items that could not be imported",
+            err=True,
+        )
 
 
 def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
-    """The crashes as they are stored now, by id."""
+    """Yield the stored crashes with these IDs, sorted by ID."""
     for crash in sorted(crashes):
         found = read(store.crash(crash))
         if isinstance(found, Crash):
@@ -123,11 +143,9 @@ def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
 
 def _summary(account: Account) -> str:
     counts = f"{len(account.new)} new, {len(account.updated)} changed"
-    facts = [f"crashes: {counts}, {len(account.unchanged)} known already"]
+    facts = [f"crashes: {counts}, {len(account.unchanged)} already known"]
     if account.journals or account.corpus:
-        facts.append(
-            f"{account.journals} runs and {account.corpus} inputs of the corpus came along"
-        )
+        facts.append(f"also imported {account.journals} runs and {account.corpus} corpus inputs")
     if account.passed:
         count, names = len(account.passed), ", ".join(account.passed[:NAMED])
         more = f" and {count - NAMED} more" if count > NAMED else ""

@@ -1,4 +1,5 @@
-"""A module's source as its top-level statements, each with what it binds, reads and imports."""
+"""Splits a module into top-level statements, each with the names that it binds, reads and
+imports."""
 
 from __future__ import annotations
 
@@ -16,15 +17,18 @@ _HARMLESS = frozenset(
     | {"overload", "override", "property", "runtime_checkable", "staticmethod", "total_ordering"}
     | {"typing", "unique", "wraps"}
 )
-"""Decorators that do nothing but return what they decorate; any other may register it."""
+"""Decorators without side effects.
+
+Any other decorator may register the object that it decorates.
+"""
 _STANDARD = sys.stdlib_module_names | {"__future__"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Import:
-    """One imported thing: `attribute` of `module` (`*`: all), or the module itself (None).
+    """One imported name: `attribute` of `module`, or the module itself if `attribute` is None.
 
-    `name` is what it is called here, `renamed` whether that took an `as`.
+    `name` is the local name, and `renamed` is true if the import uses `as`.
     """
 
     module: str
@@ -34,7 +38,7 @@ class Import:
 
     @property
     def statement(self) -> str:
-        """The import of only this."""
+        """The statement that imports only this name."""
         if self.attribute is None:
             return f"import {self.module}" + (f" as {self.name}" if self.renamed else "")
         renamed = f" as {self.name}" if self.renamed else ""
@@ -43,33 +47,33 @@ class Import:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Inner:
-    """An import statement inside of a function: what it imports, and its lines in the piece."""
+    """A nested import statement, with its first and last line within the piece."""
 
     imports: tuple[Import, ...]
     first: int
     last: int
     alone: bool
-    """Whether it is all that its block holds."""
+    """Whether the import is the only statement of its block."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Piece:
-    """One top-level statement, the comments above it included."""
+    """One top-level statement, including the comments above it."""
 
     text: str
     binds: frozenset[str]
     reads: frozenset[Read]
     imported: Import | None = None
-    """Set when the statement imports; one that imports several things makes several pieces."""
+    """The import, if the statement is one. An import of several names becomes several pieces."""
     inner: tuple[Inner, ...] = ()
     named: tuple[str, ...] = ()
-    """Modules that `import_module("…")` names."""
+    """The modules that the statement loads with `import_module("…")`."""
     effect: bool = False
-    """Whether it does something when the module is imported, beside binding names."""
+    """Whether the statement has an import-time side effect other than binding names."""
     definition: bool = False
-    """A function or class, with two lines of air around it."""
+    """Whether the statement defines a function or class, which gets two empty lines around it."""
     gap: bool = False
-    """An empty line is above it."""
+    """Whether an empty line precedes the statement."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -84,29 +88,29 @@ class Module:
 
 
 def parse(name: str, source: str, package: bool) -> Module:
-    """The module `name`; SyntaxError when the source is none."""
+    """Split the source of the module `name` into pieces; raise SyntaxError if it is invalid."""
     tree = ast.parse(source)
     lines = source.splitlines()
     future: set[str] = set()
     pieces: list[Piece] = []
     body = tree.body[1:] if ast.get_docstring(tree, clean=False) is not None else tree.body
-    home = name if package else name.rpartition(".")[0]
+    parent_package = name if package else name.rpartition(".")[0]
     for at, node in enumerate(body):
         if isinstance(node, ast.ImportFrom) and node.module == "__future__":
             future.update(item.name for item in node.names)
         elif isinstance(node, ast.Import | ast.ImportFrom):
             pieces += (
                 Piece(item.statement, frozenset({item.name}), frozenset(), item)
-                for item in _imports(node, home)
+                for item in _imports(node, parent_package)
             )
         elif not _is_idle(node):
-            says = body[at + 1] if at + 1 < len(body) else None
-            end = says if says is not None and _explains(node, says) else node
-            pieces.append(_piece(node, end, lines, home))
+            following = body[at + 1] if at + 1 < len(body) else None
+            end = following if following is not None and _explains(node, following) else node
+            pieces.append(_piece(node, end, lines, parent_package))
     return Module(name, package, tuple(pieces), frozenset(future))
 
 
-def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Piece:
+def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], parent_package: str) -> Piece:
     decorators: list[ast.expr] = getattr(node, "decorator_list", [])
     begin = first = min([node.lineno, *(item.lineno for item in decorators)]) - 1
     while begin > 0 and lines[begin - 1].startswith("#"):
@@ -117,7 +121,7 @@ def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Pi
         text=text,
         binds=bound,
         reads=scopes.reads(node),
-        inner=tuple(_inner(node, begin + 1, home)),
+        inner=tuple(_inner(node, begin + 1, parent_package)),
         named=tuple(_named(node)) if "import_module" in text else (),
         effect=_has_effect(node, decorators, bound),
         definition=isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef),
@@ -125,7 +129,7 @@ def _piece(node: ast.stmt, end: ast.stmt, lines: Sequence[str], home: str) -> Pi
     )
 
 
-def _imports(node: ast.Import | ast.ImportFrom, home: str) -> Iterator[Import]:
+def _imports(node: ast.Import | ast.ImportFrom, parent_package: str) -> Iterator[Import]:
     for item in node.names:
         renamed = item.asname is not None
         if isinstance(node, ast.Import):
@@ -133,12 +137,12 @@ def _imports(node: ast.Import | ast.ImportFrom, home: str) -> Iterator[Import]:
             continue
         module = node.module or ""
         if node.level:
-            above = home.split(".")[: len(home.split(".")) - node.level + 1]
+            above = parent_package.split(".")[: len(parent_package.split(".")) - node.level + 1]
             module = ".".join([*above, *([module] if module else [])])
         yield Import(module, item.name, item.asname or item.name, renamed)
 
 
-def _inner(node: ast.stmt, first_line: int, home: str) -> Iterator[Inner]:
+def _inner(node: ast.stmt, first_line: int, parent_package: str) -> Iterator[Inner]:
     for parent in scopes.statements(node):
         for block in ("body", "orelse", "finalbody"):
             statements: object = getattr(parent, block, None)
@@ -147,7 +151,7 @@ def _inner(node: ast.stmt, first_line: int, home: str) -> Iterator[Inner]:
             for item in statements:
                 if isinstance(item, ast.Import | ast.ImportFrom):
                     yield Inner(
-                        tuple(_imports(item, home)),
+                        tuple(_imports(item, parent_package)),
                         item.lineno - first_line,
                         (item.end_lineno or item.lineno) - first_line,
                         len(statements) == 1,
@@ -165,7 +169,10 @@ def _named(node: ast.stmt) -> Iterator[str]:
 
 
 def _is_idle(node: ast.stmt) -> bool:
-    """Whether nothing in it is ever run by a test: docstrings, `if TYPE_CHECKING`, a main block."""
+    """Return whether a test never needs the statement.
+
+    That holds for docstrings, `if TYPE_CHECKING` and a `__main__` block.
+    """
     match node:
         case ast.Expr(value=ast.Constant()) | ast.Pass():
             return True
@@ -177,7 +184,7 @@ def _is_idle(node: ast.stmt) -> bool:
 
 
 def _explains(node: ast.stmt, next_one: ast.stmt) -> bool:
-    """Whether the next statement is the text that documents this assignment."""
+    """Return whether the next statement is the docstring of this assignment."""
     return isinstance(node, ast.Assign | ast.AnnAssign) and (
         isinstance(next_one, ast.Expr)
         and isinstance(next_one.value, ast.Constant)
@@ -203,5 +210,5 @@ def _root(node: ast.expr) -> str:
 
 
 def is_standard(module: str) -> bool:
-    """Whether every Python has it."""
+    """Return whether the module belongs to the standard library."""
     return module.partition(".")[0] in _STANDARD

@@ -1,7 +1,7 @@
-"""What an issue says: title, labels, body and comments, from a crash; nothing in it is believed.
+"""Builds the title, labels, body and comments of an issue. All text from a crash is untrusted.
 
-GitHub takes 65,536 characters. Sections that do not fit are left out, the last ones first, and the
-body says so; of a long input it shows the head, its sha256 and where all of it is.
+GitHub accepts 65,536 characters. Sections that do not fit are dropped from the end, with a note. A
+long input is represented by its beginning, its sha256 and the path of its file.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.triage import finding
+from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
@@ -21,29 +23,31 @@ from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
 
 MAX_TITLE = 120
 MAX_BODY = 60_000
-"""Bytes of UTF-8, which are never fewer than characters: some of GitHub's 65,536 are left to
-people, and to the marks that are added later."""
+"""The maximum size of a body in UTF-8 bytes, which is never less than its length in characters.
+
+The rest of GitHub's limit is left for manual edits and for markers that are added later.
+"""
 MAX_LABEL = 50
 MAX_BASE64_BYTES = 12 * 1024
-"""An input up to this size is in the issue as a whole."""
+"""The size up to which the issue contains the whole input."""
 MAX_STACK = 10_000
-"""Characters of a stack: the first and the last ones of a longer one."""
+"""The most characters of a stack. A longer stack loses its middle."""
 MAX_TEST = 48_000
 MAX_ECHO_BYTES = 512
-"""An input up to this size is made by a command that can be pasted."""
+"""The size up to which the issue has a shell command that recreates the input."""
 MAX_FACT = 300
 MAX_LISTED = 20
 
 COLOURS = {LABEL: "b60205"}
-DESCRIPTIONS = {LABEL: "found by fuzzfarm; kept up to date by it"}
+DESCRIPTIONS = {LABEL: "Found by fuzzfarm, which keeps this issue up to date"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Told:
-    """What the issue says beside the crash itself.
+    """The content of an issue that comes from the crash's target rather than from the crash.
 
-    `invariants` are summaries of the checks that failed, by name; `test` is a stand-alone pytest
-    file, or empty with `no_test` saying why.
+    `invariants` holds the name and summary of each failed check. `test` is a stand-alone pytest
+    file. If `test` is empty, `no_test` gives the reason.
     """
 
     invariants: tuple[tuple[str, str], ...] = ()
@@ -52,43 +56,43 @@ class Told:
 
 
 def title(crash: Crash) -> str:
-    """One line of at most 120 characters."""
+    """Return the issue's title: one line of at most 120 characters."""
     return heading(crash.title, MAX_TITLE) or crash.id
 
 
 def labels(crash: Crash) -> tuple[str, ...]:
-    """The farm's label, the target's and the kind's."""
+    """Return the labels: `fuzz-crash`, one for the target and one for the kind of crash."""
     return (LABEL, f"fuzz: {crash.target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
 
 
-def issue(crash: Crash, told: Told) -> str:
-    """The body of a new issue."""
+def issue(crash: Crash, extras: Told) -> str:
+    """Return the body of a new issue."""
     marked = [
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
-    return _fitted(marked, report(crash, told))
+    return _fitted(marked, report(crash, extras))
 
 
-def report(crash: Crash, told: Told) -> list[str]:
-    """Sections of Markdown, most needed first."""
+def report(crash: Crash, extras: Told) -> list[str]:
+    """Return the Markdown sections of a report, the most important first."""
     example = crash.example
     return [
-        _what_failed(crash, told),
+        _what_failed(crash, extras),
         _facts(crash),
         f"### Replay\n\n{fence(_replay(crash), 'sh')}",
         *_input(crash),
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
         f"Found by fuzzfarm as {code(crash.id)} with {code(example.selection[:MAX_FACT])}. "
-        "The labels `wontfix` and `fuzz-ignore` make it leave this issue alone; after a fix it "
-        "closes the issue.",
-        *_test(told),
+        "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
+        "`fuzz-ignore` to stop all updates.",
+        *_test(extras),
     ]
 
 
 def sightings(crash: Crash, total: Tally) -> str:
-    """The one comment that is edited when the crash was seen again."""
+    """Return the comment that counts occurrences. It is edited whenever the crash recurs."""
     first_s = min((seen.first_s for seen in total.seen), default=crash.first_s)
     last_s = max((seen.last_s for seen in total.seen), default=crash.last_s)
     runs = _many(len(total.runs), "run") + (" and older ones" if total.older else "")
@@ -108,39 +112,43 @@ def sightings(crash: Crash, total: Tally) -> str:
 
 
 def uncounted() -> str:
-    """What is left of a second comment of the kind."""
-    return "Counted in the comment above."
+    """Return the text that replaces a redundant occurrence comment."""
+    return "These occurrences are counted in the comment above."
 
 
 def said_above() -> str:
-    """What is left of a comment that two machines wrote at the same moment."""
-    return "Said above."
+    """Return the text that replaces a comment that another machine posted at the same time."""
+    return "Another machine posted the same comment above."
 
 
 def closed(crash: Crash, passed: Trial) -> str:
-    """Said when the issue is closed."""
+    """Return the comment for closing the issue."""
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
     mark = markers.step("closed", crash.id, _version(passed))
     return (
-        f"Fixed: the input did not fail in {passed.tries} clean replays of "
+        f"Fixed: the input did not fail in {passed.tries} fresh-process replays of "
         f"{_named(crash, passed)}.{first}\n\n{mark}"
     )
 
 
 def reopened(crash: Crash, failed: Trial) -> str:
-    """Said when the issue is opened again."""
+    """Return the comment for reopening the issue."""
     mark = markers.step("reopened", crash.id, _version(failed))
     return (
-        f"It is back: the input failed in {failed.failed} of {failed.tries} clean replays of "
+        f"The crash is back: the input failed in {failed.failed} of {failed.tries} fresh-process "
+        "replays of "
         f"{_named(crash, failed)}.\n\n{mark}"
     )
 
 
-def private(crash: Crash, told: Told, reason: str) -> str:
-    """A report for a file, where nothing has to be short; `reason` says why it is no issue."""
+def private(crash: Crash, extras: Told, reason: str) -> str:
+    """Return the report for a private file, without a size limit.
+
+    `reason` states why the crash is not filed in public.
+    """
     head = f"# {title(crash)}\n\nNot filed in public: {reason}."
-    return "\n\n".join([head, *report(crash, told)]) + "\n"
+    return "\n\n".join([head, *report(crash, extras)]) + "\n"
 
 
 def _fitted(marked: list[str], sections: list[str]) -> str:
@@ -152,19 +160,23 @@ def _fitted(marked: list[str], sections: list[str]) -> str:
             return body
         kept.pop()
         left = len(sections) - len(kept)
-        note = [f"({left} sections did not fit into an issue; `triage show` has them.)"]
+        note = [f"({left} sections did not fit into an issue; see `triage show`.)"]
 
 
-def _what_failed(crash: Crash, told: Told) -> str:
-    failure = crash.example.failure
-    lines = [f"{code(_cut(crash.title))}"]
-    for name, summary in told.invariants[:MAX_LISTED]:
-        lines.append(f"- broken promise of {code(f'{crash.target}:{name}')}: {code(summary)}")
-    if failure.about:
-        lines.append(f"- the oracle compared: {code(_cut(failure.about))}")
-    if failure.message:
-        lines.append(f"- it said: {code(_cut(failure.message))}")
-    return "\n".join([lines[0], "", *lines[1:]]).rstrip()
+def _what_failed(crash: Crash, extras: Told) -> str:
+    """Return the first section: the title, the explanation and the checks that failed."""
+    lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
+    checks = [
+        f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
+        for name, summary in extras.invariants[:MAX_LISTED]
+    ]
+    block = fence(_without_home("\n".join(lines)))
+    return "\n".join([code(_cut(crash.title)), "", block, "", *checks]).rstrip()
+
+
+def _without_home(text: str) -> str:
+    """Replace the user's home directory with `~`, so that an issue does not reveal its name."""
+    return text.replace(f"{pathlib.Path.home()}/", "~/")
 
 
 def _facts(crash: Crash) -> str:
@@ -174,7 +186,7 @@ def _facts(crash: Crash) -> str:
         ("failed in", _listed(crash.versions)),
         ("kind", code(crash.kind)),
         ("subjects", _listed(crash.subjects)),
-        ("with", _listed(example.requirements)),
+        ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
         ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
         ("first seen", moment(crash.first_s)),
@@ -189,17 +201,17 @@ def _facts(crash: Crash) -> str:
 
 def _reliability(crash: Crash) -> str:
     if not crash.example.tries:
-        return "not tried again yet"
-    return f"failed {crash.example.failed} of {crash.example.tries} times in clean processes"
+        return "not replayed yet"
+    return f"failed {crash.example.failed} of {crash.example.tries} times in fresh processes"
 
 
 def _replay(crash: Crash) -> str:
-    """Commands for those who have the home that found it, and for those who have not."""
+    """Return replay commands, both for readers who have the stored crash and for others."""
     example, lines = crash.example, [crash.replay]
     if example.size_bytes <= MAX_ECHO_BYTES and not example.has_secret:
         pins = "".join(f" --with {shlex.quote(pin)}" for pin in example.requirements)
         lines += [
-            "# or, where it is not known:",
+            "# or, on a machine that has not stored this crash:",
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
@@ -215,8 +227,9 @@ def _input(crash: Crash) -> list[str]:
     whole = example.size_bytes <= MAX_BASE64_BYTES
     if not whole:
         facts += (
-            f"; only its first {HEX_BYTES} are shown, all are in `crashes/{crash.id}/input` of the "
-            f"home that found it, and in `triage export`"
+            f"; only the first {HEX_BYTES} bytes are shown. The whole input is in "
+            f"`crashes/{crash.id}/input` of the state directory, and in `triage export "
+            "--format json`"
         )
     encoded = base64.b64encode(example.data if whole else example.data[:HEX_BYTES]).decode()
     lines = "\n".join(encoded[at : at + 76] for at in range(0, len(encoded), 76))
@@ -228,22 +241,17 @@ def _input(crash: Crash) -> list[str]:
 
 
 def _stack(crash: Crash) -> str:
-    failure = crash.example.failure
-    text = failure.text.strip("\n")
-    if not text.strip():
-        frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
-        text = "\n".join(frames) or "(none: the process ended without a word)"
-    text = text.replace(f"{pathlib.Path.home()}/", "~/")
+    text = _without_home(finding.stack(crash.example.failure))
     if len(text) <= MAX_STACK:
         return text
     half = MAX_STACK // 2
     return f"{text[:half]}\n… {len(text) - MAX_STACK} characters …\n{text[-half:]}"
 
 
-def _test(told: Told) -> list[str]:
-    if told.test and len(told.test) <= MAX_TEST:
-        return [details("stand-alone test", fence(told.test, "python"))]
-    why = "it is too long for an issue; see `triage export`" if told.test else told.no_test
+def _test(extras: Told) -> list[str]:
+    if extras.test and len(extras.test) <= MAX_TEST:
+        return [details("stand-alone test", fence(extras.test, "python"))]
+    why = "it is too long for an issue; see `triage export`" if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]
 
 
@@ -259,7 +267,11 @@ def _listed(texts: tuple[str, ...]) -> str:
 
 def _named(crash: Crash, trial: Trial) -> str:
     package = code(_cut(crash.package))
-    return f"{package} {code(_cut(trial.version))}" if trial.version else f"today's {package}"
+    return (
+        f"{package} {code(_cut(trial.version))}"
+        if trial.version
+        else f"the current code of {package}"
+    )
 
 
 def _version(trial: Trial) -> str:

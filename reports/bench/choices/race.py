@@ -1,4 +1,4 @@
-"""Runs the sides of the race one at a time, each in the environment that its case needs."""
+"""Runs one tool of `fuzz bench choices` at a time, in the environment that the case needs."""
 
 from __future__ import annotations
 
@@ -20,23 +20,26 @@ from fuzzfarm.reports.bench.choices.referee import RESULT, Spec
 from fuzzfarm.targets.support.errors import MissingError
 
 OURS: Final = "ours"
-BESIDE: Final[dict[str, tuple[str, ...]]] = {
+REQUIREMENTS: Final[dict[str, tuple[str, ...]]] = {
     OURS: (),
     "hypothesis": (),
     "atheris": (),
     "hypofuzz": rivals.HYPOFUZZ,
 }
-"""Sides, and what each needs beside the farm's own Hypothesis and atheris."""
-RIVALS: Final = tuple(side for side in BESIDE if side != OURS)
+"""The extra requirements of each tool, in addition to fuzzfarm's own Hypothesis and atheris."""
+RIVALS: Final = tuple(side for side in REQUIREMENTS if side != OURS)
 _LOOK_S: Final = 0.05
 _GRACE_S: Final = 60.0
-"""Wall seconds for starting; a process that is not over by then, and four times its limit,
-hangs."""
+"""Wall seconds allowed for start-up.
+
+A process counts as hung after this time plus four times its CPU limit.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """One run: CPU seconds until the bug, or None; test cases; and what went wrong, if anything."""
+    """The result of one run: CPU seconds until the bug (or None), test cases run, and any
+    problem."""
 
     seconds: float | None
     executions: int
@@ -44,11 +47,12 @@ class Result:
 
 
 def environment_of(case: Case, side: str, envs: pathlib.Path, version: str = "") -> pathlib.Path:
-    """The interpreter for one side of a case; `version`: another one of its package, unchanged.
+    """Return the Python interpreter in which a tool runs a case.
 
-    MissingError when it cannot be made.
+    `version` selects another, unmodified version of the case's package. Raise MissingError if the
+    environment cannot be created.
     """
-    wanted = tuple(sorted(text for text in (version or case.package, *BESIDE[side]) if text))
+    wanted = tuple(sorted(text for text in (version or case.package, *REQUIREMENTS[side]) if text))
     if not wanted:
         return pathlib.Path(sys.executable)
     planted = None if version else case.plant
@@ -65,15 +69,15 @@ def environment_of(case: Case, side: str, envs: pathlib.Path, version: str = "")
 
 
 def change(package: str, plant: Plant, folder: pathlib.Path) -> None:
-    """Make this change to a package below `folder`; MissingError when it cannot be made."""
+    """Apply a replacement to a package in `folder`. Raise MissingError if that fails."""
     try:
         cases.replace(plant, folder)
     except (OSError, ValueError) as error:
-        raise MissingError(f"{package} cannot be changed: {error}") from error
+        raise MissingError(f"{package} cannot be patched: {error}") from error
 
 
 def run(case: Case, side: str, spec: Spec, envs: pathlib.Path) -> Result:
-    """One side on one case with one seed; ended when it found the bug or used up its time."""
+    """Run one tool on one case with one seed, until it finds the bug or uses up its time."""
     try:
         python = environment_of(case, side, envs)
     except MissingError as error:
@@ -94,11 +98,11 @@ def _wait(child: subprocess.Popen[bytes], folder: pathlib.Path, limit_s: float) 
 
 
 def _result(folder: pathlib.Path) -> Result:
-    """What the referee wrote; without it, the last line that was said tells why."""
+    """Return the result that the referee wrote. If it is missing, note the log's last line."""
     try:
-        told = json.loads((folder / RESULT).read_text(encoding="utf-8"))
+        record = json.loads((folder / RESULT).read_text(encoding="utf-8"))
     except FileNotFoundError:
         lines = (folder / "log.txt").read_text(errors="replace").strip().splitlines()
-        return Result(None, 0, f"ended without a result: {lines[-1] if lines else ''}"[:200])
-    note = f"{told['others']} other failures" if told["others"] else ""
-    return Result(told["found_s"], told["executions"], note)
+        return Result(None, 0, f"exited without a result: {lines[-1] if lines else ''}"[:200])
+    note = f"{record['others']} other failures" if record["others"] else ""
+    return Result(record["found_s"], record["executions"], note)

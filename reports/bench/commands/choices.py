@@ -1,4 +1,4 @@
-"""`fuzz bench choices`: how soon known deep bugs are found, by our engine and by the usual ways."""
+"""`fuzz bench choices`: how fast the choices engine and other tools find known deep bugs."""
 
 from __future__ import annotations
 
@@ -23,19 +23,43 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("choices")
-@click.option("--seconds", type=SECONDS, default=60.0, show_default=True, help="CPU time per run.")
-@click.option("--seeds", type=int, default=5, show_default=True, help="Random seeds per side.")
+@click.option(
+    "--seconds",
+    type=SECONDS,
+    default=60.0,
+    show_default=True,
+    help="Limit each run to this many CPU seconds.",
+)
+@click.option(
+    "--seeds",
+    type=int,
+    default=5,
+    show_default=True,
+    help="Run each tool with this many random seeds.",
+)
 @click.option(
     "--only",
     default="*",
     metavar="GLOB",
-    help="Only cases or packages that match; 'gossip+*': bugs planted in a target.",
+    help="Run only matching cases or packages. 'TARGET+*' selects a target's injected bugs.",
 )
-@click.option("--against", default=",".join(RIVALS), show_default=True, help="Or 'none'.")
 @click.option(
-    "--output", type=pathlib.Path, help="JSON file (default <home>/bench/choices-….json)."
+    "--against",
+    default=",".join(RIVALS),
+    show_default=True,
+    help="Compare with these tools (comma-separated), or 'none'.",
 )
-@click.option("--home", type=pathlib.Path, help="Where environments are kept (default .fuzz).")
+@click.option(
+    "--output",
+    type=pathlib.Path,
+    help="Write the results to this JSON file (default: bench/choices-TIME.json in the state "
+    "directory).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Keep environments and results in this state directory (default: .fuzz).",
+)
 def command(
     seconds: float,
     seeds: int,
@@ -44,24 +68,25 @@ def command(
     output: pathlib.Path | None,
     home: pathlib.Path | None,
 ) -> int:
-    """CPU time until a known deep bug is found: our choices engine against the usual ways.
+    """Compare the CPU time that the choices engine and other tools need to find deep bugs.
 
-    Each runs the same tests, one process at a time; to start Python, to import and to collect does
-    not count. A rival is ended after ten times our median: that much is decided then. Exit 1 when
-    ours is behind a rival anywhere (p < 0.05), or ahead of one on less than most cases, or less
-    than 5 times as fast as plain Hypothesis in the median.
+    All tools run the same Hypothesis tests, one process at a time. Starting Python, importing and
+    collecting tests are not timed. A baseline is stopped after ten times fuzzfarm's median time.
+
+    Exit with code 1 if fuzzfarm is slower than a baseline on any case (p < 0.05), is not faster
+    than each baseline on most cases, or has a median speed-up below 5 over plain Hypothesis.
     """
     if seconds < 1 or seeds < 1:
-        raise FarmError("give at least --seconds 1 and --seeds 1")
+        raise FarmError("--seconds and --seeds must be at least 1")
     rivals = [name for name in against.split(",") if name and name != "none"]
     unknown = sorted(set(rivals) - set(RIVALS))
     if unknown:
         raise FarmError(f"--against {unknown[0]!r}: choose from {', '.join(RIVALS)}")
     known = (*CASES, *planted()) if SIGN in only else CASES
-    chosen = [case for case in known if _is_meant(case, only)]
+    chosen = [case for case in known if _is_selected(case, only)]
     if not chosen:
         names = ", ".join(case.name for case in CASES)
-        raise FarmError(f"--only {only!r} names no case; there are: {names}")
+        raise FarmError(f"--only {only!r} matches no case: choose from {names}")
     store = open_home(home or default_root())
     store.envs.mkdir(parents=True, exist_ok=True)
     name = time.strftime("choices-%Y%m%d-%H%M%S.json", time.gmtime())
@@ -73,7 +98,7 @@ def command(
     for case in chosen:
         rows.append(_row(case, [OURS, *rivals], (seconds, seeds), store.envs))
         click.echo(verdicts.line(rows[-1], width))
-        # After each case, so that a run that is cut short loses nothing.
+        # Save after each case, so that an interrupted benchmark keeps its results.
         write_atomic(path, (json.dumps(verdicts.record(rows), indent=1) + "\n").encode())
     for line in (*verdicts.summary(rows), *verdicts.speeds(rows)):
         click.echo(line)
@@ -81,14 +106,16 @@ def command(
     return 0 if verdicts.is_reached(rows) else 1
 
 
-def _is_meant(case: Case, only: str) -> bool:
+def _is_selected(case: Case, only: str) -> bool:
     globs = only.split(",")
     return any(fnmatch.fnmatch(name, one) for one in globs for name in (case.name, case.package))
 
 
 def _row(case: Case, sides: Sequence[str], terms: tuple[float, int], envs: pathlib.Path) -> Row:
-    """Results of all sides, which run one after the other, so that none slows another one down;
-    ours tells how long the others may take."""
+    """Run all tools on one case, one after another so that they do not slow each other down.
+
+    fuzzfarm's results determine the time limit for the baselines.
+    """
     limit_s, seeds = terms
     results: dict[str, tuple[Result, ...]] = {}
     for side in sides:

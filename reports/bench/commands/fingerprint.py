@@ -1,4 +1,4 @@
-"""`fuzz bench fingerprint`: how well fingerprints find the bugs behind crashes of real packages."""
+"""`fuzz bench fingerprint`: how accurately fingerprints group real packages' crashes by bug."""
 
 from __future__ import annotations
 
@@ -25,19 +25,50 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.tracebacks.text import read
 
 GOAL = 0.93
-"""Pairwise F1 that our fingerprint is to reach."""
+"""The pairwise F1 score that fuzzfarm's fingerprint must reach."""
 OURS = "ours, from text"
 LIVE = "ours, live"
 STAMP = "stamp.txt"
 
 
 @click.command("fingerprint")
-@click.option("--keep", type=pathlib.Path, help="Build the set in this folder (default: a cache).")
-@click.option("--seed", type=int, default=1, show_default=True, help="Draws the sightings.")
-@click.option("--part", type=click.Choice(("all", *PARTS)), default="all", show_default=True)
-@click.option("--worst", type=int, default=0, help="Show so many of the costliest mistakes.")
-@click.option("--rule", type=click.Choice((OURS, LIVE, *RULES)), help="Whose (default: ours).")
-@click.option("--python", "pythons", multiple=True, type=pathlib.Path, help="Interpreters to use.")
+@click.option(
+    "--keep",
+    type=pathlib.Path,
+    help="Build the data set in this folder (default: the user's cache folder).",
+)
+@click.option(
+    "--seed",
+    type=int,
+    default=1,
+    show_default=True,
+    help="Generate the data set with this random seed.",
+)
+@click.option(
+    "--part",
+    type=click.Choice(("all", *PARTS)),
+    default="all",
+    show_default=True,
+    help="Score this part of the data set: dev is for tuning, held-out only for evaluation.",
+)
+@click.option(
+    "--worst",
+    type=int,
+    default=0,
+    help="Show this many of the costliest wrong merges and wrong splits.",
+)
+@click.option(
+    "--rule",
+    type=click.Choice((OURS, LIVE, *RULES)),
+    help="Show this rule's mistakes with --worst (default: both of fuzzfarm's rules).",
+)
+@click.option(
+    "--python",
+    "pythons",
+    multiple=True,
+    type=pathlib.Path,
+    help="Generate the crashes with this Python interpreter. Can be repeated.",
+)
 def command(
     keep: pathlib.Path | None,
     seed: int,
@@ -46,12 +77,13 @@ def command(
     rule: str | None,
     pythons: tuple[pathlib.Path, ...],
 ) -> int:
-    """Score our fingerprint and simple rules on crashes of bugs planted in released packages.
+    """Score how well fuzzfarm's fingerprint and simpler rules group crashes by bug.
 
-    The set is built when it is not there yet. Exit 1 when ours is below its goal.
+    The crashes come from bugs injected into released packages. This data set is built on first use.
+    Exit with code 1 if fuzzfarm's pairwise F1 score is below 0.93.
     """
     if worst < 0:
-        raise FarmError(f"--worst {worst}: give a number from 0 up")
+        raise FarmError(f"--worst {worst}: the number must be at least 0")
     folder = prepare(keep, seed, pythons)
     sightings = load(folder, part)
     keys = groupings(folder, sightings)
@@ -64,7 +96,7 @@ def command(
 
 
 def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path]) -> pathlib.Path:
-    """The folder of the set, built now unless it is there already, made of the same."""
+    """Return the data set's folder. Build the set unless an up-to-date copy is already there."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
     cache = cache / "fuzzfarm" / "bench-fingerprint"
     chosen = [(path, build.version_of(path)) for path in pythons or [pathlib.Path(sys.executable)]]
@@ -75,9 +107,9 @@ def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path
     if (folder / LABELS).exists() and mark.exists() and mark.read_text("utf-8") == stamp:
         return folder
     plans = build.plans(packages, seed, chosen)
-    click.echo(f"building {len(plans)} sightings in {folder}", err=True)
+    click.echo(f"generating {len(plans)} crashes in {folder}", err=True)
     for line in build.build(plans, folder, cache):
-        click.echo(f"left out: {line}", err=True)
+        click.echo(f"skipped: {line}", err=True)
     mark.write_text(stamp, encoding="utf-8")
     return folder
 
@@ -85,7 +117,10 @@ def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path
 def groupings(
     folder: pathlib.Path, sightings: Sequence[Sighting]
 ) -> dict[str, list[Hashable | None]]:
-    """Keys that each rule gives the sightings. The live one is None for those without a record."""
+    """Return the group key of each crash under each rule.
+
+    The key under `LIVE` is None for a crash that has no record of the live exception.
+    """
     texts = [
         read(text_file(folder, item).read_text(encoding="utf-8").replace("\r\n", "\n"))
         for item in sightings
@@ -109,9 +144,9 @@ def groupings(
 def table(
     sightings: Sequence[Sighting], keys: Mapping[str, Sequence[Hashable | None]]
 ) -> Iterator[str]:
-    """The scores of all rules as lines of text."""
+    """Yield the lines of a table with the scores of all rules."""
     bugs, packages = {item.bug for item in sightings}, {item.package for item in sightings}
-    yield f"{len(sightings)} sightings of {len(bugs)} bugs in {len(packages)} packages"
+    yield f"{len(sightings)} crashes from {len(bugs)} bugs in {len(packages)} packages"
     yield (
         f"{'rule':20} {'F1':>6} {'prec.':>6} {'recall':>6} {'V':>6} {'homog.':>6} {'compl.':>6}"
         f" {'groups':>6} {'of':>5}"
@@ -128,7 +163,7 @@ def table(
 def mistakes(
     sightings: Sequence[Sighting], column: Sequence[Hashable | None], name: str, worst: int
 ) -> Iterator[str]:
-    """The costliest confusions of one rule, with an example of each."""
+    """Yield a rule's `worst` costliest wrong merges and wrong splits, with examples."""
     bugs, keys = _known(sightings, column)
     files = [item.name for item, key in zip(sightings, column, strict=True) if key is not None]
     for item in scores.merged(bugs, keys)[:worst]:
@@ -148,7 +183,7 @@ def _examples(
     key: str,
     among: Sequence[str],
 ) -> str:
-    """The first file of each bug in the group, and how many there are."""
+    """Format the number of crashes and the first file name for each bug in a group."""
     shown = []
     for bug in among:
         rows = zip(files, bugs, keys, strict=True)

@@ -4,7 +4,7 @@ import pytest
 
 from fuzzfarm.targets.functions import TARGET, deploy, rows, secrets
 from fuzzfarm.targets.functions.machine.steps import machine
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -76,6 +76,18 @@ def test_faults_are_seen(runtime, names):
     for name in names.split():
         with faults.planted(name), pytest.raises(Violation):
             PLAYS[names](runtime)
+
+
+def test_a_finding_shows_the_module_and_both_statuses(runtime, monkeypatch):
+    lines = []
+    monkeypatch.setattr(notes, "_sink", lines.append)
+    with faults.planted("invalid-deployed"), pytest.raises(Violation) as caught:
+        deploy.check(b"(module)", runtime)
+    reason = deploy.verdict(b"(module)")
+    assert lines == ["module: b'(module)'", f"validation error: {reason!r}"]
+    assert caught.value.oracle == f"deploy: an invalid module ({reason}): 201 instead of 400"
+    assert "wrong HTTP status: POST /functions/v1/deploy returned b'{" in str(caught.value)
+    assert str(caught.value).endswith("\n  expected: 400\n  actual:   201")
 
 
 def test_a_huge_opcode_is_not_taken_for_its_low_bits(runtime):

@@ -1,4 +1,4 @@
-"""The steps that need a disk: death in any step, damage, a full disk, and two tickers at once."""
+"""The rules that need a disk: crashes, file corruption, a full disk and concurrent schedulers."""
 
 from __future__ import annotations
 
@@ -14,30 +14,31 @@ from fuzzfarm.targets.scheduler.machine.operations import Operation, Outcome, be
 from fuzzfarm.targets.scheduler.machine.ours import Ours
 from fuzzfarm.targets.scheduler.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.machine.strategies import Damage
+from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.scheduler.reference.errors import Busy, SchedulerError
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class DurableJobs(Jobs):
-    """The machine of a scheduler whose jobs are on a disk."""
+    """The state machine for a scheduler that stores its jobs on disk."""
 
     @property
     def ours(self) -> Ours:
-        """The subject, with its disk."""
+        """The reference scheduler with its disk."""
         assert isinstance(self.system, Ours)
         return self.system
 
     @rule()
     def restart(self) -> None:
-        """What is saved is all that counts."""
+        """Restart the scheduler, so that only the saved state remains."""
         self.last = "restart"
         self.ours.restart()
         self.readable()
 
     @rule(data=st.data(), death=draw.deaths(), ticker=st.integers(0, 1))
     def die(self, data: st.DataObject, death: Death, ticker: int) -> None:
-        """An operation in which the process or the machine dies is done, or it is not."""
+        """Crash the process or machine during an operation, which must be atomic."""
         operation = self.drawn(data, late=True)
         world, expected = self.model.step(self.world, operation, self.ours.now_s())
         self.last = word(operation)
@@ -56,7 +57,7 @@ class DurableJobs(Jobs):
 
     @rule(death=draw.deaths())
     def lose_power(self, death: Death) -> None:
-        """What has been done survives the machine."""
+        """Cut the power. All completed operations must survive."""
         self.last = "a loss of power"
         self.ours.disk.lose(death)
         self.ours.restart()
@@ -64,7 +65,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), death=draw.deaths(), ticker=st.integers(0, 1))
     def do_and_lose_power(self, data: st.DataObject, death: Death, ticker: int) -> None:
-        """What is done stays done, also if the machine dies before anybody has looked."""
+        """Cut the power right after an operation, before any read. The operation must survive."""
         self.do(self.drawn(data, late=True), ticker)
         self.last = f"{self.last} and a loss of power"
         self.ours.disk.lose(death)
@@ -73,7 +74,10 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), copy=st.sampled_from(COPIES), damage=draw.damages(), full=st.booleans())
     def do_and_damage(self, data: st.DataObject, copy: str, damage: Damage, full: bool) -> None:
-        """It stays done if a copy is damaged before anybody has looked, even on a full disk."""
+        """Corrupt one copy of the job file right after an operation, and perhaps fill the disk.
+
+        The operation must survive.
+        """
         self.do(self.drawn(data, late=True), 0)
         held = self.ours.disk.file(copy)
         if held is None:
@@ -87,7 +91,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), step=st.integers(0, 9))
     def look_meanwhile(self, data: st.DataObject, step: int) -> None:
-        """Somebody who reads the jobs in the middle of an operation does not disturb it."""
+        """Read the jobs in the middle of an operation, which must not be affected."""
         operation = self.drawn(data, late=True)
         self.ours.disk.begin()
         self.ours.disk.meanwhile = (step, self.look)
@@ -95,13 +99,13 @@ class DurableJobs(Jobs):
         self.ours.disk.begin()
 
     def look(self) -> None:
-        """Read through the other ticker, or be told to wait."""
+        """Read the jobs through the second scheduler instance, ignoring a Busy error."""
         with contextlib.suppress(Busy):
             self.ours.jobs(1)
 
     @rule(data=st.data(), at=st.integers(0, 9), ticker=st.integers(0, 1))
     def fill(self, data: st.DataObject, at: int, ticker: int) -> None:
-        """An operation for which the disk has no room is not done, and says so."""
+        """Fill the disk during an operation, which must then succeed or fail without any effect."""
         operation = self.drawn(data, late=True)
         world, expected = self.model.step(self.world, operation, self.ours.now_s())
         self.last = word(operation)
@@ -113,7 +117,11 @@ class DurableJobs(Jobs):
         if found.error == "full":
             self.last = f"{self.last} on a full disk"
             if self.ours.fired[before:]:
-                raise Violation("jobs: a job fires though its run is not saved", self.told())
+                raise Violation(
+                    "jobs: a job fires although its run was not saved",
+                    self.told(),
+                    key="jobs: a job fires though its run is not saved",
+                )
             return
         self.compare_outcomes(expected, found)
         self.note(operation, found.fired)
@@ -121,7 +129,7 @@ class DurableJobs(Jobs):
 
     @rule(data=st.data(), step=st.integers(0, 9))
     def at_once(self, data: st.DataObject, step: int) -> None:
-        """Operations of two tickers at once do what one after the other does, in some order."""
+        """Interleave operations of two instances. The result must match some sequential order."""
         outer, inner = self.drawn(data, late=True), self.drawn(data)
         if data.draw(draw.some((False, True))):
             inner = beside(inner, outer)
@@ -135,7 +143,11 @@ class DurableJobs(Jobs):
         second = self.ours.do(inner, 1) if waited else early[0]
         ran = [(run.name, run.slot_s) for run in (*first.fired, *second.fired)]
         if len(set(ran)) < len(ran):
-            raise Violation("jobs: both of two tickers fire for one match", self.told())
+            raise Violation(
+                "jobs: two scheduler instances both fire the same run",
+                self.told(),
+                key="jobs: both of two tickers fire for one match",
+            )
         for world in self.orders(outer, inner, (first, second), waited):
             if self.ours.jobs(0) == self.model.views(world):
                 self.note(outer, first.fired)
@@ -143,14 +155,15 @@ class DurableJobs(Jobs):
                 self.world = world
                 return
         raise Violation(
-            "jobs: two operations at once do what neither order of them does",
+            "jobs: the result of two concurrent operations matches neither sequential order",
             f"{outer}: {first}; {inner}: {second}; {self.ours.jobs(0)} {self.told()}",
+            key="jobs: two operations at once do what neither order of them does",
         )
 
     @precondition(lambda self: self.world)
     @rule(copy=st.sampled_from(COPIES), damage=draw.damages(), restarts=st.booleans())
     def damage(self, copy: str, damage: Damage, restarts: bool) -> None:
-        """One damaged copy of the job file costs nothing."""
+        """Corrupt one copy of the job file, which must not lose any job."""
         data = self.ours.disk.file(copy)
         if data is None:
             return
@@ -163,7 +176,7 @@ class DurableJobs(Jobs):
     @precondition(lambda self: self.world)
     @rule(data=st.data(), first=draw.damages(), second=draw.damages(gone=False))
     def damage_all(self, data: st.DataObject, first: Damage, second: Damage) -> None:
-        """With both copies damaged nothing is done, and nothing overwritten."""
+        """Corrupt both copies. The next operation must fail and leave the files untouched."""
         operation = self.drawn(data)
         disk = self.ours.disk
         good = [disk.file(copy) for copy in COPIES]
@@ -178,14 +191,16 @@ class DurableJobs(Jobs):
         self.last = "damage of both copies"
         if found.error != "corrupt" or [disk.file(copy) for copy in COPIES] != bad:
             raise Violation(
-                "jobs: both copies are damaged, and it goes on", f"{found}: {operation}"
+                "jobs: the scheduler continues although both copies of the job file are corrupt",
+                f"{found}: {operation}",
+                key="jobs: both copies are damaged, and it goes on",
             )
         for copy, held in zip(COPIES, good, strict=True):
             disk.damage(copy, held)
         self.ours.restart()
 
     def after_death(self, operation: Operation, step: tuple[World, Outcome], before: int) -> None:
-        """Start again, and see whether the operation was done."""
+        """Restart after a crash, and check that the operation took full effect or none."""
         world, expected = step
         self.ours.restart()
         self.last = f"{self.last} with a death in it"
@@ -195,30 +210,40 @@ class DurableJobs(Jobs):
         if shown == self.model.views(world):
             if fired and fired != expected.fired:
                 raise Violation(
-                    "jobs: with a death in it a tick fires for other slots", self.told()
+                    "jobs: a tick that is interrupted by a crash fires the wrong runs",
+                    self.told(),
+                    key="jobs: with a death in it a tick fires for other slots",
                 )
             self.note(operation, fired)
             self.world = world
         elif fired:
-            raise Violation("jobs: a job fires though its run is not saved", self.told())
+            raise Violation(
+                "jobs: a job fires although its run was not saved",
+                self.told(),
+                key="jobs: a job fires though its run is not saved",
+            )
         elif shown != self.model.views(self.world):
             raise Violation(
-                "jobs: a death leaves neither the old jobs nor the new", f"{shown}: {self.told()}"
+                "jobs: a crash leaves neither the old nor the new jobs",
+                self.told(),
+                key="jobs: a death leaves neither the old jobs nor the new",
+                expected=[self.model.views(self.world), self.model.views(world)],
+                actual=shown,
             )
 
     def readable(self) -> None:
-        """What was saved can be read."""
+        """Raise a violation if the saved jobs cannot be read."""
         try:
             self.ours.jobs(0)
         except SchedulerError as error:
-            raise Violation(
+            raise violation(
                 f"jobs: after {self.last}: {type(error).__name__}", str(error)
             ) from error
 
     def orders(
         self, outer: Operation, inner: Operation, found: tuple[Outcome, Outcome], waited: bool
     ) -> list[World]:
-        """What either order leads to, where its outcomes are those that were found."""
+        """Return the model state for each order of two operations that explains their outcomes."""
         now_s = self.ours.now_s()
         worlds = []
         world, first = self.model.step(self.world, outer, now_s)

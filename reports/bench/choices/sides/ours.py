@@ -1,4 +1,4 @@
-"""Our choices engine: the very worker of `fuzz run`, on one test."""
+"""Runs a case with the choices engine, using the same worker code as `fuzz run`."""
 
 from __future__ import annotations
 
@@ -20,27 +20,27 @@ from fuzzfarm.targets.toolkit.kinds import Inputs, Machine, Subject
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Fuzz the case until the referee exits the process."""
     from hypothesis import HealthCheck
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     import_hook.install(watcher.case.instrument, string_hooks.rewritten, lifecycle.hooks())
     test = watcher.test(database=None, suppress_health_check=list(HealthCheck))
     watcher.start()
     vocabulary.set_words(code_words.words_of(watcher.case.instrument))
-    corpus = pathlib.Path(told.folder) / "corpus"
+    corpus = pathlib.Path(run_spec.folder) / "corpus"
     corpus.mkdir()
     nowhere = os.open(os.devnull, os.O_WRONLY)
     spec = Spec(
-        job=told.case,
+        job=run_spec.case,
         package="",
         check="",
         subject="",
-        folder=told.folder,
+        folder=run_spec.folder,
         corpus=str(corpus),
-        seed=told.seed,
+        seed=run_spec.seed,
         event_fd=nowhere,
         stats_fd=nowhere,
     )
