@@ -111,9 +111,12 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
     hear([*found, end])
     captured = capsys.readouterr()
     lines = [
-        "crash-1 new, confirmed 1/1, exception, 1 byte: KeyError in a.b[0]  fuzz replay crash-1",
-        "crash-2 known, confirmed 1/1, exception, 1 byte: KeyError in a.b[0]  fuzz replay crash-2",
-        "crash-3 known, flaky 1/1, exception, 1 byte: KeyError in a.b[0]  fuzz replay crash-3",
+        "crash-1 new, confirmed (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
+        "  fuzz replay crash-1",
+        "crash-2 known, confirmed (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
+        "  fuzz replay crash-2",
+        "crash-3 known, flaky (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
+        "  fuzz replay crash-3",
     ]
     assert captured.err.splitlines() == [f"{JOB}: {line}" for line in reversed(lines)]
     assert captured.out.splitlines() == [
@@ -134,7 +137,7 @@ def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixtu
     end = finished(new=("crash-2",), known=("crash-1",))
     hear([crash("crash-1", new=False), crash("crash-2"), bytes_of, case, end])
     assert capsys.readouterr().out.splitlines()[:-1] == [
-        "crash-2  new, confirmed 1/1",
+        "crash-2  new, confirmed (reproduced 1/1)",
         "  KeyError in c.d",
         "  c/d.py:9",
         "  a bug in c 2.0, not a problem with your installation",
@@ -142,7 +145,7 @@ def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixtu
         "    f(n=1)",
         "    g()",
         "  fuzz replay y",
-        "crash-1  known, confirmed 1/1",
+        "crash-1  known, confirmed (reproduced 1/1)",
         "  KeyError in a.b",
         "  src/a.py:3: rows[name]",
         "  input of 1 byte: 'x'",

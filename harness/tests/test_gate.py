@@ -104,7 +104,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     done = farm.fuzz(*arguments, "--junit", str(junit))
     assert done.code == 1, done.stderr
     (crash,) = named(done)
-    assert f"{crash}  new, confirmed 5/5" in done.stdout
+    assert f"{crash}  new, confirmed (reproduced 5/5)" in done.stdout
     assert crash in junit.read_text(encoding="utf-8")
     assert "failed: 1 new crash, 0 known" in done.stdout
     assert "flaky, so it does not fail the gate" in done.stderr

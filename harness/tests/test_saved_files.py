@@ -32,7 +32,8 @@ def test_a_run_takes_an_accent_and_names_the_line_of_a_code_page(mine) -> None:
     path.write_bytes(WORDS.encode("cp1252"))
     done = mine.fuzz("run", "menu", "--executions", "20")
     assert done.code == 2
-    assert done.line.endswith(f"{path}: line 2: the byte 0xe9 is no UTF-8; save the file as UTF-8")
+    problem = "line 2: the byte 0xe9 is not valid UTF-8; save the file as UTF-8"
+    assert done.line.endswith(f"{path}: {problem}")
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
