@@ -13,7 +13,7 @@ from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.runs.crash_description import preview
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
 
 URGENCY: Final = (
@@ -30,6 +30,7 @@ URGENCY: Final = (
 MOST_STEPS: Final = 60
 LITERAL_BYTES: Final = 600
 """Size in bytes of the largest input that the suggested test includes as a literal."""
+_COMPARED: Final = re.compile(r"\n  (expected|actual): +(.*)")
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 
@@ -49,9 +50,13 @@ class Bug:
     commands that the report suggests.
     """
 
-    def __init__(self, crash: Crash, accepted: str | None, option: str) -> None:
+    def __init__(self, crash: Crash, accepted: str | None, option: str, summary: str = "") -> None:
         self.crash, self.example = crash, crash.example
         self.accepted, self.option = accepted, option
+        self.summary = summary
+        """The check's own description of what it tests, or empty if the check is unknown."""
+        self.notes = notes.split(self.example.failure.text)[0]
+        """The `label: value` lines in which the check recorded what it sent and received."""
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
         self.rank = URGENCY.index(self.state)
         self.call = blamed(self.example.failure, self.example.own)
@@ -64,8 +69,22 @@ class Bug:
     def title(self) -> tuple[str, str]:
         """The title in two parts: what failed, and the details of this occurrence."""
         whole, about = self.crash.title, self.example.failure.about
+        if self.crash.kind == "oracle" and not whole.startswith(about):
+            return whole, ""  # the key does not show where this violation's wording ends
         at = whole.find(": ", len(about))
         return (whole, "") if at < 0 else (whole[:at], whole[at:])
+
+    @property
+    def message(self) -> str:
+        """The failure's message without the values in `compared`."""
+        message = self.example.failure.message
+        return _COMPARED.sub("", message) if self.compared else message
+
+    @property
+    def compared(self) -> list[tuple[str, str]]:
+        """The `expected` and `actual` values of a violation, each with its label."""
+        failure = self.example.failure
+        return _COMPARED.findall(failure.message) if failure.kind == "oracle" else []
 
     @property
     def input(self) -> str:
@@ -93,10 +112,15 @@ class Bug:
 
     @property
     def calls(self) -> list[Frame]:
-        """The innermost stack frames in the subject's own code, from the original exception."""
+        """The innermost stack frames in the subject's own code, from the original exception.
+
+        Without such frames, as for most violations, it is the frame that raised the exception.
+        """
         failure = resolved(self.example.failure)
+        if not self.call:
+            return [*failure.frames[-1:]]
         sieve = Sieve(failure, self.example.own)
-        return [*sieve.names(origin(failure, sieve).frames)[-4:]] if self.call else []
+        return [*sieve.names(origin(failure, sieve).frames)[-4:]]
 
     @functools.cached_property
     def dialog(self) -> dialogs.Dialog:

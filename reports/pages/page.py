@@ -172,7 +172,10 @@ class Page:
         if crash.example.has_secret:
             example = dataclasses.replace(crash.example, data=crash.example.shown)
             crash = dataclasses.replace(crash, example=example)
-        return Bug(crash, accepted, self._wanted.option)
+        found = self._registry.found.get(crash.target)
+        name = crash.example.selection.partition("@")[0].partition(":")[2]
+        check = found.target.checks.get(name) if found else None
+        return Bug(crash, accepted, self._wanted.option, check.summary if check else "")
 
     def _reasons(self, crashes: Sequence[Crash]) -> dict[str, str]:
         try:

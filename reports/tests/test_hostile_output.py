@@ -136,7 +136,7 @@ def test_crashes_replay_and_minimize_as_the_same_crashes(
 ) -> None:
     for crash in ids.values():
         code, text = command(fuzz, "replay", crash)
-        assert (code, text.splitlines()[-1]) == (1, "fails the same way as stored")
+        assert (code, text.splitlines()[-1]) == (1, "this failure matches the stored crash")
     assert json.loads(command(fuzz, "replay", ids["viol"], "--json")[1])["same"]
     code, text = command(triage, "minimize", ids["viol"], "--jobs", "1", "--json")
     assert (code, json.loads(text)["size_bytes"], json.loads(text)["others"]) == (0, 7, [])

@@ -1,5 +1,6 @@
 """The HTML page in a real browser: of ordinary, hostile, damaged and large homes, and live."""
 
+import dataclasses
 import http.client
 import os
 import random
@@ -9,11 +10,16 @@ import pytest
 from selenium_axe_python import Axe
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.tests import homes
 from fuzzfarm.reports.tests.browser import PROGRAMS, Browser
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import free_port
 
 HOSTILE = (
@@ -100,6 +106,27 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     assert browser.value(is_dark) == (scheme == "dark")
     browser.one("#dark").click()
     assert browser.value(is_dark) != (scheme == "dark")
+
+
+def test_a_violation_explains_itself(browser, home):
+    """The page shows the wording, the notes, both compared values and the location."""
+    wording, sent = "resp: the reply has the wrong value", f"sent: {HOSTILE[:40]!r}"
+    try:
+        raise Violation(wording, key="old", expected="e" * 390, actual="a" * 390)
+    except Violation as error:
+        failure = from_exception(error)
+    failure = dataclasses.replace(failure, text=f"{notes.HEADING}\n  {sent}\n\n{failure.text}")
+    fields = ("resp", "parse", "own", "shop", "1.0", failure, ("shop",), b"\1", "run-000")
+    crash, *_ = store.record(home, store.Sighting(*fields, homes.BEGIN_S))
+    browser.open(f"{built(home).as_uri()}#{crash.id}", 390)
+    assert browser.one(".title b").text == wording
+    assert browser.one(".fold pre").text == wording
+    assert browser.one(".notes").text == sent
+    values = ["expected", repr("e" * 390), "actual", repr("a" * 390)]
+    assert browser.one(".compared").text.split() == values
+    assert browser.one(".expects").text == discover().found["resp"].target.checks["parse"].summary
+    assert "in test_a_violation_explains_itself" in browser.one(".calls").text
+    assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
 def test_what_subjects_said_stays_text(browser, home):
