@@ -41,8 +41,11 @@ class Side:
     """The number of distinct confirmed crashes, which only fuzzfarm reports."""
 
 
-def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
-    """Fuzz the parser with fuzzfarm's supervisor and one worker."""
+def ours(seed: int, seconds: float, folder: pathlib.Path, enough: int | None = None) -> Side:
+    """Fuzz the parser with fuzzfarm's supervisor and one worker.
+
+    If `enough` is given, stop as soon as that many bugs have occurred.
+    """
     log = folder / "ours.log"
     log.touch()  # the sandbox would create a missing writable path as a folder
     found = open_target("fuzzfarm.reports.bench.planted")
@@ -61,10 +64,12 @@ def ours(seed: int, seconds: float, folder: pathlib.Path) -> Side:
     )
     home = open_home(folder / "home")
     crashes: set[str] = set()
-    restarts = 0
+    restarts, stop = 0, Stop()
     with _environment("PLANTED_LOG", str(log)), _Times(log) as times:
-        for entry in Supervisor(home, Places(home, [job], options), options, Stop()).events():
+        for entry in Supervisor(home, Places(home, [job], options), options, stop).events():
             times.look()
+            if enough is not None and len(times.first_s) >= enough:
+                stop.request()
             match entry.event:
                 case CrashFound(crash=crash, state="confirmed"):
                     crashes.add(crash)

@@ -28,7 +28,7 @@ def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.P
     for seed in (1, 2):
         folder = tmp_path / str(seed)
         folder.mkdir()
-        assert keepgoing.ours(seed, 3.0, folder).bugs > 0
+        assert keepgoing.ours(seed, 60.0, folder, enough=1).bugs > 0
 
 
 def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None:

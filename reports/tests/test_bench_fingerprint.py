@@ -165,7 +165,7 @@ def test_commits_keep_the_bug(package: planted.Package, commit: str) -> None:
 
 def test_an_edit_must_fit(package: planted.Package) -> None:
     """An edit whose place is missing or ambiguous is refused, not half-applied."""
-    with pytest.raises(ValueError, match="0 places"):
+    with pytest.raises(ValueError, match="0 matches"):
         planted.planted(package.bugs[0], {"tiny.py": "x = 1\n"}.__getitem__)
 
 
