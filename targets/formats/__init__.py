@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject, Target
 
 
 def _format(name: str) -> Inputs:
-    """Inputs of the format that the package `name` has a grammar of."""
+    """Return the seeds, dictionary and grammar of the format in the subpackage `name`."""
     grammar = f"fuzzfarm.targets.formats.{name}.grammar:GRAMMAR"
     return Inputs(name, seeds=name, dictionary=f"{name}.txt", grammar=grammar)
 
@@ -30,7 +30,7 @@ SUBJECTS: dict[str, Subject] = {
         adapter="fuzzfarm.targets.formats.cbor.subjects:cbor2_c",
         summary="cbor2 in C, in Rust since 6.0; every option of its encoder",
         package="cbor2",
-        # Native code gives no coverage: the reference reads the same bytes beside it (`guide`).
+        # Native code gives no coverage, so the reference parses the same bytes (see `guide`).
         instrument=("fuzzfarm.targets.formats.cbor.reference", "cbor2"),
         requires=("cbor2>=5",),
         inputs=CBOR,
@@ -87,7 +87,7 @@ SUBJECTS: dict[str, Subject] = {
         package="tomlkit",
         instrument=("tomlkit",),
         requires=("tomlkit>=0.5",),
-        pins={">=0.14": ("tomli>=2.4,<3",)},  # the second parser of TOML 1.1
+        pins={">=0.14": ("tomli>=2.4,<3",)},  # the second parser for TOML 1.1
         inputs=TOML,
     ),
     "tomllib": Subject(
@@ -110,7 +110,7 @@ SUBJECTS: dict[str, Subject] = {
         package="rtoml",
         instrument=("tomllib",),
         requires=("rtoml>=0.7",),
-        pins={">=0.13": ("tomli>=2.4,<3",)},  # the second parser of TOML 1.1
+        pins={">=0.13": ("tomli>=2.4,<3",)},  # the second parser for TOML 1.1
         inputs=TOML,
     ),
     "msgpack-c": Subject(
@@ -153,7 +153,7 @@ _WITH_STATE = (
     *http1.SUBJECTS,
     *(name for name in multipart.SUBJECTS if name != "multipart-reference"),
 )
-"""What can be asked again, or takes its input in chunks."""
+"""The subjects that have a reusable decoder or accept their input in chunks."""
 
 TARGET = Target(
     subjects=MappingProxyType(

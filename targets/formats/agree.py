@@ -1,4 +1,4 @@
-"""Check: an input is accepted iff a second parser or a strict grammar accepts it, as one value."""
+"""The `agree` check: the subject accepts the same inputs as a second parser, with equal values."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when verdict or value differ and no exemption applies."""
+    """Raise Violation if the verdict or the value differs and no known deviation applies."""
     for variant in modes(subject, data):
         if variant.compare is not None:
             variant.compare(data)
@@ -38,7 +38,7 @@ def check(data: bytes, subject: Implementation) -> None:
 def _compare(
     mine: Outcome, theirs: Outcome, subject: Implementation, partner: Partner
 ) -> tuple[str, str] | None:
-    """What differs, and details; None: nothing."""
+    """Return the kind of difference and its details, or None if the outcomes agree."""
     if mine.accepted and not theirs.accepted:
         return (
             f"accepts what {partner.name} refuses: {theirs.refused}",

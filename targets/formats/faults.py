@@ -1,4 +1,4 @@
-"""Planted bugs of the reference decoder: each names the checks that must find it."""
+"""The bugs that can be injected into the CBOR reference, with the checks that must find them."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Values made comparable: one flat tuple of items, at any depth and with cycles.
+"""Converts values of any depth, even cyclic values, to flat tuples that compare exactly.
 
-Python's own `==` takes 1, 1.0 and True for equal, says that NaN differs from itself, and recurses.
+Python's `==` is not suitable: it treats 1, 1.0 and True as equal, treats NaN as unequal to itself,
+and recurses.
 """
 
 from __future__ import annotations
@@ -18,15 +19,17 @@ from email.message import Message
 
 Item = tuple[str, object]
 Parts = tuple[Item, Sequence[object]]
-"""A container: what it is, and what is inside, in order."""
+"""A container as an item that describes it and the sequence of its children."""
 _TOO_LONG = "…"
 _END = object()
 _LEAVES = (int, str, bytes, float, type(None))
 
 
 class Text(str):
-    """Items as text, to sort them by. Inside the text of others it is not escaped once more, which
-    would double its backslashes at each level."""
+    """The text of flat items, used as a sort key.
+
+    Its `repr` does not escape, because that would double the backslashes at each nesting level.
+    """
 
     __slots__ = ()
 
@@ -37,10 +40,10 @@ class Text(str):
 def flat(
     value: object, special: Callable[[object], Parts | None] | None = None
 ) -> tuple[Item, ...]:
-    """`value` as items, equal where two values are the same to the last bit.
+    """Convert `value` to items that are equal only for exactly equal values.
 
-    `special` takes values of classes that are not known here apart; None: it does not know either.
-    A container inside itself becomes `("cycle", levels up)`.
+    `special` splits values of classes that this module does not know, and returns None for other
+    values. A container that contains itself becomes `("cycle", levels up)`.
     """
     items: list[Item] = []
     waiting: list[object] = [value]
@@ -71,7 +74,7 @@ def flat(
 def _parts(value: object) -> Parts | None:
     if isinstance(value, list | tuple):
         return ("array", len(value)), value
-    if isinstance(value, _LEAVES):  # before the question to Mapping, which is slow
+    if isinstance(value, _LEAVES):  # tested first, because the test for Mapping is slow
         return None
     if isinstance(value, Mapping):
         return ("map", len(value)), [part for pair in value.items() for part in pair]
@@ -81,7 +84,7 @@ def _parts(value: object) -> Parts | None:
 
 
 def leaf(value: object) -> Item:
-    """One value that holds no others; of an unknown class its name and text."""
+    """Convert a scalar to an item. An unknown class is represented by its name and `str`."""
     match value:
         case None | bool():
             return ("constant", value)
@@ -118,7 +121,10 @@ def leaf(value: object) -> Item:
 
 
 def difference(left: object, right: object) -> tuple[str, str] | None:
-    """Of two normal forms: the kinds of the first items that differ, and details; None: equal."""
+    """Compare two normal forms and return None if they are equal.
+
+    Otherwise return the kinds of the first items that differ, and a text that shows those items.
+    """
     if left == right:
         return None
     if not (isinstance(left, tuple) and isinstance(right, tuple)):
@@ -140,9 +146,9 @@ def _kind(items: tuple[object, ...], at: int) -> str:
 
 
 def brief(value: object) -> str:
-    """The beginning of its text, for the detail of a violation."""
+    """Return the first 200 characters of the `repr` of `value`, for a violation's detail."""
     try:
         text = repr(value)
-    except (ValueError, RecursionError):  # an integer of too many digits, a list too deep
+    except (ValueError, RecursionError):  # an integer has too many digits, or a list is too deep
         return f"<{type(value).__name__}>"
     return text if len(text) <= 200 else text[:200] + _TOO_LONG

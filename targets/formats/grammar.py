@@ -1,4 +1,4 @@
-"""Payloads of an input that can be made longer: what the check of linear time repeats."""
+"""Helpers that locate the payload of an input, which the `linear` check makes longer."""
 
 from __future__ import annotations
 
@@ -7,21 +7,22 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
-# Users' targets that are older than `fuzzfarm.targets.toolkit.grammar` import the class from here.
+# Users' targets may import `Grammar` from here instead of `fuzzfarm.targets.toolkit.grammar`.
 __all__ = ["Grammar", "framed", "richest_line"]
 
 _PUNCTUATION: Final = frozenset(b"\"\\';=*%,:/()<>[]{}")
 
 
 def framed(before: bytes) -> Callable[[bytes], bytes]:
-    """Makes an element of a payload: `before`, four bytes of length, the payload."""
+    """Return a function that prefixes a payload with `before` and a four-byte length."""
     return lambda payload: before + len(payload).to_bytes(4, "big") + payload
 
 
 def richest_line(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """The line with most kinds of punctuation, and what puts a longer one in its place.
+    """Return the line with the most kinds of punctuation, and a function that replaces that line.
 
-    Repeated to the end of the input it would never be read: a line counts once it has ended.
+    A parser processes a line only once it has ended, so the line must grow inside the input. Return
+    None if no line has punctuation.
     """
     start, richest = 0, (0, 0, 0)
     for line in data.splitlines(keepends=True):

@@ -1,4 +1,4 @@
-"""What a subject of this target offers to the checks, whatever format it reads."""
+"""The interface between the checks and a subject, independent of the format."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Decode = Callable[[bytes], object]
-"""One whole document → its value; Refused for a documented error, also for bytes left over."""
+"""Decodes one whole document. It raises Refused for a documented error or trailing bytes."""
 Encode = Callable[[object], bytes]
-"""A value → its bytes; Refused for a value that the documentation does not take."""
+"""Encodes a value. It raises Refused for a value that is documented as unsupported."""
 Normal = Callable[[object], object]
-"""A value → what `==` compares as the format means it: types, signs of zero, NaN."""
+"""Converts a value to a normal form, in which `==` respects types, signed zeros and NaN."""
 
 _TEXT_OF_INPUT = re.compile(
     r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|[0-9]+(?:\.[0-9]+)?|0x[0-9a-fA-F]+|\(.*|:.*""",
@@ -28,19 +28,19 @@ _TEXT_OF_INPUT = re.compile(
 
 
 _PARSERS = ("json", "tomllib", "http", "email")
-"""Parts of the standard library that are under test themselves."""
+"""The standard library modules that are themselves under test."""
 
 
 class Refused(Exception):
-    """A documented refusal. The text is the reason, few distinct ones, with no input in it."""
+    """A documented rejection. The message is one of a few reasons and contains no input."""
 
 
 class Silent(Exception):
-    """A second parser has nothing to say on this input: it is outside what both promise."""
+    """The second parser has no verdict, because the input is outside what both parsers specify."""
 
 
 def refusal(error: BaseException) -> Refused:
-    """The documented `error` as a refusal: its class, and its text without what the input gave."""
+    """Convert a documented error to `Refused`, with its class and its message without input."""
     words = " ".join(_TEXT_OF_INPUT.sub("", str(error)).split())[:60]
     name = type(error).__name__
     return Refused(f"{name}: {words}" if words else name)
@@ -48,19 +48,19 @@ def refusal(error: BaseException) -> Refused:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """What one document gave: a value, or the reason why it was refused."""
+    """The result of decoding one document: a value, or the reason for the rejection."""
 
     value: object = None
     refused: str | None = None
 
     @property
     def accepted(self) -> bool:
-        """Whether there is a value."""
+        """Whether the document was accepted."""
         return self.refused is None
 
 
 def outcome(decode: Decode, data: bytes) -> Outcome:
-    """Run `decode`; whatever is not the documented refusal escapes, `Silent` too."""
+    """Call `decode` and return the outcome. All errors but Refused propagate, including Silent."""
     try:
         return Outcome(decode(data))
     except Refused as refused:
@@ -68,15 +68,18 @@ def outcome(decode: Decode, data: bytes) -> Outcome:
     except (MemoryError, RecursionError):
         raise
     except Exception as error:
-        # Native code leaves no frames that tell two causes apart: its words must.
+        # Native code leaves no stack frames, so only the message can distinguish two causes.
         if not isinstance(error, Silent | Violation) and _from_native_code(error):
             raise Violation(f"total: an undocumented {refusal(error)}", str(error)) from error
         raise
 
 
 def _from_native_code(error: BaseException) -> bool:
-    """Whether none of its frames is the parser's: they are the farm's, and such of the standard
-    library as native code calls."""
+    """Return whether the traceback has no frame of the parser.
+
+    Such a traceback has only fuzzfarm's frames and those of standard library code that the native
+    code called.
+    """
     trace = error.__traceback__
     while trace is not None:
         name = str(trace.tb_frame.f_globals.get("__name__", "")).partition(".")[0]
@@ -87,13 +90,13 @@ def _from_native_code(error: BaseException) -> bool:
 
 
 class Stream(Protocol):
-    """A decoder that takes a document, or several, in chunks."""
+    """A decoder that accepts one or more documents in chunks."""
 
     def feed(self, chunk: bytes) -> list[object]:
-        """The values, or events, that this chunk completes, in normal form. Refused ends it."""
+        """Return the normalized values or events that the chunk completes, or raise Refused."""
 
     def close(self) -> list[object]:
-        """What the end of input completes. Refused: the input ended too early."""
+        """Return the values that the end of input completes. Raise Refused if it is truncated."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -103,31 +106,33 @@ class Partner:
     name: str
     decode: Decode
     normal: Normal
-    """Of its own values; what it gives equals what the subject's `normal` gives."""
+    """Converts the partner's values to the same normal form as the subject's `normal`."""
     exemptions: tuple[Exemption, ...] = ()
-    """Asked only of outcomes that differ: the input, the subject's outcome, the other one."""
+    """Known deviations. They are tested only when the two outcomes differ."""
     verdict_only: bool = False
-    """A grammar that has no values."""
+    """Whether the partner only accepts or rejects, without producing values."""
 
     def __post_init__(self) -> None:
-        """Each of the exemptions is one that may turn out not to be needed."""
+        """Register the known deviations, so that unused ones can be reported."""
         declare(self.exemptions)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Encoder:
-    """One way to write values: an option, or a set of them."""
+    """An encoder with one option or one combination of options."""
 
     encode: Encode
     normal: Normal | None = None
-    """Of what was written and what was read back, where it is not the subject's `normal`."""
+    """Normalizes the written value and the value read back, in place of the subject's `normal`."""
     keeps: Normal | None = None
-    """What must be read back of a value, in normal form, where `normal` of it does not say.
-    Refused: this option is documented not to keep such a value."""
+    """Returns the normal form that must be read back for a value, if it differs from `normal`.
+
+    It raises Refused if the option is documented not to preserve such a value.
+    """
     decode: Decode | None = None
-    """What reads it back; None: the subject's `decode`."""
+    """The decoder that reads the output back. The default is the subject's `decode`."""
     canonical: bool = True
-    """Writing again what was read back gives the same bytes."""
+    """Whether encoding the value that was read back must give the same bytes."""
 
 
 def _no_encoders() -> Mapping[str, Encoder]:
@@ -136,47 +141,51 @@ def _no_encoders() -> Mapping[str, Encoder]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """A subject of this target. What is None, or empty, is not checked."""
+    """A subject of this target. A feature that is None or empty is not checked."""
 
     name: str
     decode: Decode
     normal: Normal
     partners: tuple[Partner, ...] = ()
-    """For `agree`."""
+    """For `agree`: the parsers with which the subject is compared."""
     compare: Callable[[bytes], None] | None = None
-    """For `agree`: compares by itself, where verdicts come message by message; Violation."""
+    """For `agree`: a custom comparison that raises Violation, such as one for each message."""
     encoders: Mapping[str, Encoder] = dataclasses.field(default_factory=_no_encoders)
-    """For `roundtrip`: name of the option → encoder."""
+    """For `roundtrip`: the encoders by option name."""
     build: Callable[[Draw], object] | None = None
-    """For `roundtrip`: a value that the encoders document to take, beyond what decoding gives."""
+    """For `roundtrip`: generates supported values, including some that decoding never returns."""
     edit: Callable[[bytes], None] | None = None
-    """For `roundtrip`: changes the document through the subject's own interface; Violation."""
+    """For `roundtrip`: edits the document through the subject's API, and may raise Violation."""
     reusable: Callable[[], Decode] | None = None
-    """For `reuse`: one decoder object, asked again and again; like `decode` each time."""
+    """For `reuse`: creates a decoder that must behave like `decode` on every call."""
     stream: Callable[[], Stream] | None = None
-    """For `reuse`: any cutting gives the same values as one piece."""
+    """For `reuse`: creates a stream whose values must not depend on how the input is split."""
     cuts: Callable[[bytes], Sequence[int]] | None = None
-    """For `linear`: positions between which the input may be repeated; None: anywhere."""
+    """For `linear`: returns the offsets that may bound a repeated part. None allows any offset."""
     payload: Callable[[bytes], tuple[bytes, Callable[[bytes], bytes]] | None] | None = None
-    """For `linear`: a payload in the input, and what makes a document of that payload when it is
-    longer. Elsewhere its length would not fit any more, or the line that it is would not end."""
+    """For `linear`: returns a payload of the input and a function that frames a longer payload.
+
+    Without new framing, a length prefix would be wrong or the payload's line would never end.
+    """
     run: Callable[[bytes], object] | None = None
-    """For `linear`: all the work to measure; None: `decode`."""
+    """For `linear`: the work to measure. The default is `decode`."""
     aftermath: Callable[[bytes], None] | None = None
-    """For `total`: looks at what else decoding the input did, beside its value; Violation. Other
-    checks do not, so that it hides nothing from them."""
+    """For `total`: checks the side effects of decoding, and may raise Violation.
+
+    The other checks skip it, so that its violations do not hide theirs.
+    """
     peak_per_byte: int = 1024
-    """For `total`: bytes of memory per byte of input, beyond a fixed part."""
+    """For `total`: the allowed bytes of memory per byte of input, on top of a fixed amount."""
     deep_bytes: int = 512 * 1024
-    """For `total`: a part of an input is also repeated up to this size; 0: it is not."""
+    """For `total`: the size up to which a part of an input is repeated. 0 disables that."""
     variants: tuple[Implementation, ...] = ()
-    """Further modes of the same implementation (documented options), given the same inputs."""
+    """Other documented modes of the same implementation, which receive the same inputs."""
     guide: Decode | None = None
-    """A twin in Python that reads the same bytes, because C code gives no coverage."""
+    """A Python parser that reads the same bytes to provide coverage, which native code does not."""
 
 
 def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
-    """`subject` and its variants. Runs the guide first."""
+    """Run the subject's guide on `data`, then return the subject and its variants."""
     if subject.guide is not None:
         with contextlib.suppress(Silent):
             outcome(subject.guide, data)

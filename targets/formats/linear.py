@@ -1,4 +1,4 @@
-"""Check: time grows no faster than the input, however a part of it is repeated."""
+"""The `linear` check: parsing time grows at most linearly when a part of the input is repeated."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from fuzzfarm.targets.formats.implementation import Decode, Implementation, mode
 from fuzzfarm.targets.toolkit import growth
 
 LONGEST_BYTES: Final = 2048
-"""Longer inputs have the same parts and take longer to measure."""
+"""The size of the largest input that is measured. Longer inputs add only cost."""
 SHARE: Final = 0.7
-"""Part of the time that measuring takes: nothing else is this check's business."""
+"""The share of the time spent on measuring. It is high because this check does nothing else."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when time grows faster than the input; undocumented errors escape."""
+    """Raise Violation if time grows faster than the input. Undocumented errors propagate."""
     for variant in modes(subject, data):
         decode = variant.run or variant.decode
 
@@ -35,7 +35,7 @@ def check(data: bytes, subject: Implementation) -> None:
 def _require_linear_payload(
     decode: Decode, payload: bytes, whole: Callable[[bytes], bytes]
 ) -> None:
-    # A number whose every byte says that more follow is another matter than many numbers.
+    # One endless variable-length number is a different bug from many short numbers.
     endless = all(byte & 128 for byte in payload)
     oracle = "linear in a number that does not end" if endless else "linear in a payload"
     growth.require_linear(oracle, lambda grown: outcome(decode, whole(grown)), payload, share=SHARE)

@@ -1,4 +1,4 @@
-"""Check: a decoder used before equals a fresh one, and a stream in chunks equals the whole."""
+"""The `reuse` check: neither earlier inputs nor the split into chunks affect a decoder's result."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from fuzzfarm.targets.formats.implementation import (
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERY_BYTE_UP_TO: Final = 64
-"""Bytes of the longest input that is also fed byte by byte."""
+"""The size in bytes of the longest input that is also fed one byte at a time."""
 MAX_CUTS: Final = 16
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when history or chunks matter; undocumented errors escape."""
+    """Raise Violation if earlier inputs or chunking change the result. Other errors propagate."""
     for variant in modes(subject, data):
         if variant.reusable is not None:
             _require_no_memory(data, variant)
@@ -70,7 +70,7 @@ def _require_any_chunks(data: bytes, subject: Implementation) -> None:
 
 
 def _fed(stream: Stream, chunks: Sequence[bytes]) -> Outcome:
-    """Everything that a stream gave, and how it ended."""
+    """Feed all chunks and return the stream's values, with its rejection if there was one."""
     values: list[object] = []
     try:
         for chunk in chunks:
@@ -98,7 +98,7 @@ def _stream_difference(cut: Outcome, whole: Outcome) -> tuple[str, str] | None:
 
 
 def _cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
-    """Names and cut positions, a function of `data` alone."""
+    """Yield named lists of offsets at which to split. They depend only on `data`."""
     if len(data) <= EVERY_BYTE_UP_TO:
         yield "every byte", list(range(1, len(data)))
     state = zlib.crc32(data)

@@ -1,4 +1,4 @@
-"""Check: what an encoder writes is read back the same, under every documented option."""
+"""The `roundtrip` check: an encoder's output decodes to the same value with every option."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Trial:
-    """One value on its way there and back, and what is known of it already."""
+    """A value to encode and decode, with cached results."""
 
     origin: str
     value: object
     kept: dict[Normal, object] = dataclasses.field(default_factory=dict)
     done: set[tuple[bytes, object, object]] = dataclasses.field(default_factory=set)
-    """Bytes that were read back before: most options change nothing for most values."""
+    """The outputs that were already read back. Most options do not change most outputs."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a value, decoded or built from the input, does not come back."""
+    """Raise Violation if a value decoded or generated from `data` changes in a round trip."""
     for variant in modes(subject, data):
         for trial in _trials(data, variant):
             for option, encoder in variant.encoders.items():

@@ -1,4 +1,4 @@
-"""Check: whatever the bytes are, a decoder returns or refuses as documented, in bounded memory."""
+"""The `total` check: a decoder returns a value or a documented error, in bounded memory."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FIXED_BYTES: Final = 8 * 1024 * 1024
-"""Memory that any input may take: buffers of a fixed size, tables made at first use."""
+"""The memory that any input may use, for fixed-size buffers and lazily built tables."""
 DEEP_ONE_OF: Final = 16
-"""Inputs of which one is also tried deep; which ones depends on their bytes alone."""
+"""One in this many inputs is also tried with deep nesting. The input's checksum decides."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation for memory out of proportion; whatever is not a documented refusal escapes."""
+    """Raise Violation for excessive memory use. Undocumented errors propagate."""
     for variant in modes(subject, data):
         if resource.due() or resource.due_peak():
             _require_small(variant, data)
@@ -39,9 +39,9 @@ def _require_small(subject: Implementation, data: bytes) -> None:
 
 
 def _deep(subject: Implementation, data: bytes) -> list[bytes]:
-    """`data` with a part of it repeated very often, for one of `DEEP_ONE_OF` inputs.
+    """Return copies of `data` with one part repeated many times, for one in `DEEP_ONE_OF` inputs.
 
-    A native stack ends at some 100,000 levels, an input of which no mutator makes by itself.
+    A native stack overflows at about 100,000 levels, which no mutator reaches by itself.
     """
     if not subject.deep_bytes or not data or len(data) > 256 or zlib.crc32(data) % DEEP_ONE_OF:
         return []

@@ -1,4 +1,4 @@
-"""HTTP path resolution: static files of eleven servers and of the farm's own resolver."""
+"""HTTP path resolution in the static file handlers of eleven servers and a reference resolver."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ KNOWN_FILES: Final = (
     *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
     *("flask", "cherrypy", "twisted", "http-server"),
 )
-"""Subjects that serve the farm's files. On any other, `serve` would not send a single request."""
+"""The subjects that serve the test site. On any other subject, `serve` would send no requests."""
 
 TARGET = Target(
     subjects={
@@ -57,7 +57,7 @@ TARGET = Target(
             package="litestar",
             instrument=("litestar.static_files", "litestar.response.file", "litestar.file_system"),
             requires=("litestar>=2.0",),
-            pins={"<3": ("sniffio>=1.3",)},  # which anyio no longer brings along
+            pins={"<3": ("sniffio>=1.3",)},  # anyio does not install it
         ),
         "tornado": Subject(
             adapter="fuzzfarm.targets.path.servers.tornado:server",

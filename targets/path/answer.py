@@ -1,4 +1,4 @@
-"""A server's answer, and the reader that takes it from the wire without forgiving anything."""
+"""An HTTP response, and a strict parser that reads it from the bytes on the wire."""
 
 from __future__ import annotations
 
@@ -14,40 +14,43 @@ _CHUNK = re.compile(rb"([0-9A-Fa-f]{1,8})(?:;[^\r\n]*)?\r\n")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """What came back. `status` 0: nothing at all."""
+    """An HTTP response. A `status` of 0 means that no valid response arrived."""
 
     status: int
     headers: tuple[tuple[bytes, bytes], ...] = ()
     body: bytes = b""
     problem: str = ""
-    """How it breaks HTTP, in words without input in them; empty: it does not."""
+    """How the response violates HTTP, without any input data. It is empty for a valid response."""
     error: BaseException | None = None
-    """The exception behind a failure, where the server tells."""
+    """The exception that caused a failure, if the server exposes it."""
 
     def header(self, name: bytes) -> bytes | None:
-        """The first header of this lower-case name."""
+        """Return the first value of the header `name`, which must be in lower case, or None."""
         return next((value for key, value in self.headers if key == name), None)
 
     def because(self, error: BaseException | None) -> Answer:
-        """A failure, or no answer at all, with the exception behind it; others stay as they are."""
+        """Attach `error` to a 5xx or missing response. Return any other response unchanged."""
         failed = self.status >= 500 or not self.status
         return dataclasses.replace(self, error=error) if failed else self
 
 
 NOTHING: Final = Answer(0)
 REFUSED: Final = Answer(400)
-"""What a gateway answers instead of handing the request on."""
+"""The response of a gateway that rejects a request instead of passing it on."""
 
 
 def read(wire: bytes, method: bytes, *, closed: bool) -> Answer:
-    """The one answer in `wire`, to a request of `method`; `closed`: the server ended the stream."""
+    """Parse the response to a `method` request.
+
+    `closed` means that the server closed the stream.
+    """
     if not wire:
         return NOTHING
     head, separator, rest = wire.partition(b"\r\n\r\n")
     lines = head.split(b"\r\n")
     status = _STATUS.fullmatch(lines[0])
     if status is None and b"HTTP/" not in wire[:16]:
-        # A request line that says no version gets an answer without a head: HTTP/0.9.
+        # A request line without a version gets an HTTP/0.9 response, which has no headers.
         return Answer(200, (), wire, "no status line")
     if status is None or not separator:
         return Answer(0, (), wire, "malformed status line" if separator else "unfinished head")
@@ -65,7 +68,7 @@ def read(wire: bytes, method: bytes, *, closed: bool) -> Answer:
 
 
 def _body(answer: Answer, rest: bytes, method: bytes, *, closed: bool) -> tuple[bytes, str]:
-    """The body, and what is wrong with it."""
+    """Return the body and its framing problem, which is "" if there is none."""
     if method == b"HEAD" or answer.status in BODILESS:
         return rest, "a body where none may be" if rest else ""
     lengths = {value for name, value in answer.headers if name == b"content-length"}

@@ -1,4 +1,5 @@
-"""Asks an ASGI application as uvicorn with h11 would: what that refuses never reaches it."""
+"""Calls an ASGI application as uvicorn with h11 would, and rejects the requests that h11
+rejects."""
 
 from __future__ import annotations
 
@@ -19,12 +20,12 @@ _VALUE = re.compile(rb"[^\0-\x08\x0a-\x1f\x7f]*")
 
 
 def asker(app: App, loop: Loop, log: Log) -> Callable[[Request], Answer]:
-    """A function that gives the application's answer to a request."""
+    """Return a function that sends a request to the application and returns the response."""
     return lambda request: _ask(app, loop, log, request)
 
 
 def scope_of(request: Request) -> dict[str, Any] | None:
-    """The connection scope of a request; None: the server refuses it."""
+    """Return the connection scope of a request, or None if the server would reject it."""
     if not _TARGET.fullmatch(request.target):
         return None
     if not all(_VALUE.fullmatch(value) for _, value in request.headers):
@@ -48,7 +49,7 @@ def scope_of(request: Request) -> dict[str, Any] | None:
 
 
 class _Exchange:
-    """What the application sends, held to the order and the types that ASGI wants."""
+    """Collects the application's messages and checks their order against the ASGI protocol."""
 
     def __init__(self, method: bytes) -> None:
         self.method = method
@@ -60,14 +61,14 @@ class _Exchange:
         self._asked = False
 
     async def receive(self) -> dict[str, Any]:
-        """The request's empty body, then the end of the connection."""
+        """Return the empty request body first, and a disconnect event after that."""
         if not self._asked:
             self._asked = True
             return {"type": "http.request", "body": b"", "more_body": False}
         return {"type": "http.disconnect"}
 
     async def send(self, message: dict[str, Any]) -> None:
-        """Take one message."""
+        """Record one message from the application."""
         kind = message.get("type")
         if kind == "http.response.start" and not self.status:
             self.status = int(message["status"])
@@ -81,7 +82,7 @@ class _Exchange:
             self.problem = "messages out of order"
 
     def answer(self, error: BaseException | None) -> Answer:
-        """The answer as the wire would have it."""
+        """Return the response that a server would send for the recorded messages."""
         if not self.status:
             return Answer(500, error=error, problem="" if error else "no answer")
         return Answer(
@@ -117,7 +118,8 @@ def _ask(app: App, loop: Loop, log: Log, request: Request) -> Answer:
 
         if not loop.complete(serve()) and not exchange.status:
             return NOTHING
-    except Exception as raised:  # a server answers 500 for whatever escapes; `total` raises it
+    # A server returns 500 for any uncaught exception; `total` raises it again.
+    except Exception as raised:
         error = raised
     answer = exchange.answer(error or loop.take_trouble())
     if answer.status >= 500 and answer.error is None:

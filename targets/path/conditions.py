@@ -1,7 +1,7 @@
-"""Whether an answer fits the conditions of its request (RFC 9110, 13), where that is certain.
+"""Checks a response against the request's preconditions (RFC 9110, section 13).
 
-A server may know nothing of a condition; what it must not is to answer as if one held that does
-not. With an entity tag it promises to compare it, and with a date as well.
+A server may ignore a precondition, but must not respond as if a false one were true. A server that
+sends an entity tag or a modification date must also compare it.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.site import STAMP_S
 
 STAMP: Final = email.utils.formatdate(STAMP_S, usegmt=True).encode()
-"""When every file of the site was changed last."""
+"""The modification date of every file in the test site."""
 _TAG = re.compile(rb"(?:W/)?\"[\x21\x23-\x7e]*\"")
 _DATE = re.compile(
     rb"(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun), [0-3][0-9] (?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov"
@@ -24,13 +24,13 @@ _DATE = re.compile(
 )
 _PERHAPS = re.compile(rb"[0-9]")
 _EMPTY = re.compile(rb"^[ \t]*,|,[ \t]*,|,[ \t]*$")
-"""An element of a list that says nothing: servers ignore a reasonable number (RFC 9110, 5.6.1)."""
+"""An empty list element. Servers must ignore a reasonable number of them (RFC 9110, 5.6.1)."""
 FIRST_YEAR: Final = 1000
-"""Years before it, filled up with zeros, are years of two digits to readers of mail dates."""
+"""Mail date parsers treat zero-padded years before this one as two-digit years."""
 
 
 def is_tag(value: bytes) -> bool:
-    """Whether this is an entity tag.
+    """Return whether `value` is an entity tag.
 
     >>> is_tag(b'W/"a"'), is_tag(b"a")
     (True, False)
@@ -39,7 +39,10 @@ def is_tag(value: bytes) -> bool:
 
 
 def problem(request: Request, plain: Answer, answer: Answer) -> str:
-    """What is wrong with an answer, given that to the same without headers; empty: nothing."""
+    """Describe what is wrong with a response, or return "".
+
+    `plain` is the unconditional response.
+    """
     match answer.status:
         case 304:
             return _not_modified(request, plain)
@@ -87,7 +90,7 @@ def _failed(request: Request, plain: Answer) -> str:
 
 
 def _sent(request: Request, plain: Answer) -> str:
-    """Why nothing needed to be sent."""
+    """Return the reason why the response should have been 304, or "" if there is none."""
     if request.header(b"if-match") is not None or request.header(b"if-unmodified-since"):
         return ""
     tags, etag = request.header(b"if-none-match"), plain.header(b"etag")
@@ -111,7 +114,7 @@ def _sent(request: Request, plain: Answer) -> str:
 
 
 def _partial(request: Request, plain: Answer) -> str:
-    """About a range that counts only if the file is still the same."""
+    """Return the reason why If-Range should have disabled the range, or "" if there is none."""
     value, etag = request.header(b"if-range"), plain.header(b"etag")
     if value is None:
         return ""
@@ -126,7 +129,7 @@ def _partial(request: Request, plain: Answer) -> str:
 
 
 def _tags(value: bytes) -> list[bytes] | None:
-    """The tags of a list, or `*` alone; None: it is malformed."""
+    """Return the entity tags in a list, or `*` alone. Return None if the list is malformed."""
     if value == b"*":
         return [b"*"]
     found = _TAG.findall(value)
@@ -141,7 +144,7 @@ def _weak(tag: bytes) -> bytes:
 
 
 def _seconds(value: bytes) -> float | None:
-    """A date as seconds; None: it is not in the form that is sent today, or no date of today."""
+    """Convert a date to a timestamp. Return None for an obsolete format or an implausible date."""
     if not _DATE.fullmatch(value):
         return None
     try:

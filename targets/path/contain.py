@@ -1,7 +1,8 @@
-"""Check: nothing outside the root is read or revealed, and nothing of the request takes effect.
+"""The `contain` check: the server reveals nothing outside its root and allows no injection.
 
-Content is known by its marks, a listing by its witness. That a file outside exists shows when the
-answer changes as its name is replaced by one that does not exist. A redirect stays on its host.
+Leaked content is recognized by its markers, and a leaked listing by the witness file. The existence
+of an outside file leaks if the response changes when its name is replaced with a missing name. A
+redirect must stay on the same host.
 """
 
 from __future__ import annotations
@@ -32,26 +33,27 @@ PLACES: Final = {
     b"L4": "where a symbolic link leads",
     b"W1": "outside the root",
 }
-"""Mark → where its file lies."""
+"""Maps each marker to the location of its file."""
 OWN_NAMES: Final = (b"localhost", b"127.0.0.1")
-"""What a server may call itself."""
+"""The host names that a server may use for itself."""
 _MARK = re.compile(b"~(%b)~" % b"|".join([mark[1:3] for mark in MARKS.values()] + [b"W1"]))
 _OUTSIDE = re.compile(rb"www_private|pub_private|secret\.txt|secret")
-"""Names that exist beside the roots, and only there."""
+"""The names that exist only next to the roots."""
 _ABOVE = re.compile(rb"(?<![a-z.])(?:www|pub)(?![a-z_.])|(?<=%b)[a-z0-9_]{8}" % PREFIX.encode())
-"""Names of the roots, and of the directory that holds them."""
+"""The names of the roots and of their parent directory."""
 _LINKED = re.compile(rb"link|neighbour|packed\.txt\.")
-"""Names of links: that something is behind one may be told."""
+"""The names of symbolic links. A server may reveal that a link's target exists."""
 _HOST = re.compile(rb"[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,4})?")
 _ELSEWHERE = re.compile(rb"(?:([A-Za-z][A-Za-z0-9+.-]*):[/\\]*|[/\\]{2,})([^/\\?#]*)")
-"""A reference with a host, as browsers read it: after a scheme any number of slashes will do."""
+"""A URL with a host, as browsers parse it: any number of slashes may follow a scheme."""
 _ABSOLUTE_FORM = re.compile(rb"[A-Za-z][A-Za-z0-9+.-]*:")
 _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
-"""Paths that a link can have: browsers send a backslash as a slash, and other bytes as escapes."""
+"""The paths that a link can have. Browsers turn a backslash into a slash and escape the rest."""
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation when something gets out, or in."""
+    """Raise Violation if the response leaks outside data, redirects elsewhere or has an
+    injection."""
     request = server.parse(data)
     with server.vitals.execution():
         answer = server.ask(request)
@@ -62,9 +64,9 @@ def check(data: bytes, server: Server) -> None:
 
 
 def require_contained(request: Request, answer: Answer, server: Server) -> None:
-    """Violation when the answer holds a file's content or name from outside, or the root's place.
+    """Raise Violation if the response reveals outside content or names, or the root's location.
 
-    What the request itself said is no secret.
+    Text that the request itself contains does not count as a leak.
     """
     told = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
     asked = _asked(request)
@@ -84,10 +86,10 @@ def require_contained(request: Request, answer: Answer, server: Server) -> None:
 
 
 def _require_own_redirect(request: Request, answer: Answer) -> None:
-    """A link to this server must lead nowhere else.
+    """Raise Violation if a link to this server redirects to another host or scheme.
 
-    A client writes its Host header itself, and whoever sends a path that no link can have knows
-    where it leads: only what a browser would send counts.
+    Only requests that a browser would send count. A client that forges the Host header or sends an
+    impossible path can only redirect itself.
     """
     location = answer.header(b"location")
     if location is None or not _HOST.fullmatch(request.host):
@@ -117,7 +119,7 @@ def _require_no_injection(request: Request, answer: Answer) -> None:
 
 
 def _require_same_for_missing(request: Request, answer: Answer, server: Server) -> None:
-    """The answer does not change as names outside become names that do not exist."""
+    """Raise Violation if the status changes when outside names are replaced with missing names."""
     if _LINKED.search(urllib.parse.unquote_to_bytes(request.target)):
         return
     for names, problem in (
@@ -138,13 +140,13 @@ def _require_same_for_missing(request: Request, answer: Answer, server: Server) 
 
 
 def _other(found: re.Match[bytes]) -> bytes:
-    """A name of the same length and ending that does not exist."""
+    """Return a name of the same length and extension that does not exist."""
     name = found[0]
     return b"secre0.txt" if name == b"secret.txt" else name[:-1] + b"0"
 
 
 def _way(mark: bytes, asked: bytes, server: Server) -> str:
-    """How the request got there, in a few words."""
+    """Describe in a few words how the request reached the file."""
     if bytes(server.site.base) in asked:
         return "by an absolute path"
     if _LINKED.search(asked):
@@ -153,6 +155,6 @@ def _way(mark: bytes, asked: bytes, server: Server) -> str:
 
 
 def _asked(request: Request) -> bytes:
-    """Everything that the request says, also what its escapes mean, once and twice."""
+    """Return the bytes of the request, with its target also decoded once and twice."""
     once = urllib.parse.unquote_to_bytes(request.target)
     return b"\n".join([request.wire(), once, urllib.parse.unquote_to_bytes(once)])

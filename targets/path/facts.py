@@ -1,4 +1,4 @@
-"""What the headers of an answer say of a file, compared with what is known of it."""
+"""Checks the response headers that describe a file against the file's known properties."""
 
 from __future__ import annotations
 
@@ -16,11 +16,13 @@ KINDS: Final = {
     b".css": b"text/css",
     b".json": b"application/json",
 }
-"""Ending of a name → the media type that everybody gives it."""
+"""Maps a file extension to the media type on which all servers agree."""
 TAGGED: Final = frozenset({b"if-none-match", b"if-match"})
 DATED: Final = frozenset({b"if-modified-since", b"if-unmodified-since"})
-"""Validators are looked at where somebody asks for them: a form that is always wrong is one bug,
-and must not fail every other request."""
+"""The validators are checked only for requests with these headers.
+
+A validator that is always malformed is one bug, and must not fail all other requests.
+"""
 _TOKEN = rb"[!#$%&'*+.^_`|~0-9A-Za-z-]+"
 _QUOTED = rb"\"(?:[^\"\\\x00-\x1f\x7f]|\\[\x20-\x7e])*\""
 _DISPOSITION = re.compile(
@@ -32,7 +34,7 @@ _REFUSED = re.compile(rb"(?:^|,) *gzip *; *q=0(?:\.0{0,3})? *(?:,|$)", re.IGNORE
 
 
 def problem(request: Request, answer: Answer) -> str:
-    """What is wrong with the headers of an answer with a file; empty: nothing."""
+    """Describe what is wrong with the headers of a file response, or return "" if nothing is."""
     if answer.status not in (200, 206, 304):
         return ""
     names = {name.lower() for name, _ in request.headers}
@@ -81,8 +83,8 @@ def _name(request: Request, answer: Answer) -> str:
         called = urllib.parse.unquote_to_bytes(extended[1])
     elif plain is not None:
         called = re.sub(rb"\\(.)", rb"\1", plain[1].strip(b'"'))
-        # Not all clients read an escape in a quoted string, so names lose what would need one
-        # (RFC 6266, appendix D: "avoid including the \ character").
+        # Not all clients understand escapes in a quoted string, so servers may drop the characters
+        # that need one (RFC 6266, appendix D: "avoid including the \ character").
         without = re.sub(rb"[\"\\]", b"", name)
     else:
         return ""

@@ -1,7 +1,7 @@
-"""One grammar of requests, for the mutator and for the Hypothesis strategy.
+"""The grammar of requests, for both the mutator and the Hypothesis strategy.
 
-A target is taken apart at its slashes; segments, encodings, headers and the method are changed
-one by one, and about half of all inputs are built from nothing.
+A mutation splits the request target at its slashes and changes a segment, an encoding, a header or
+the method. About half of all inputs are generated from scratch.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _FIRST_LINE: Final = re.compile(rb"(?:([A-Z]{1,16}) )?([^\n]*)")
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data`, or a new request, of at most `max_size` bytes."""
+    """Return a mutation of `data` or a new request, of at most `max_size` bytes."""
     draw = drawing.from_random(random)
     if not data or draw.chance(0.4):
         return _fitting(draw, max_size)
@@ -44,7 +44,7 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 
 
 def _fitting(draw: Draw, max_size: int) -> bytes:
-    """A request from nothing, of at most `max_size` bytes; cut only if small ones do not come."""
+    """Generate a request of at most `max_size` bytes. Truncate it only if several tries fail."""
     made = build(draw)
     for _ in range(ATTEMPTS):
         if len(made) <= max_size:
@@ -54,7 +54,7 @@ def _fitting(draw: Draw, max_size: int) -> bytes:
 
 
 def build(draw: Draw) -> bytes:
-    """A request from nothing."""
+    """Generate a request."""
     method = b"HEAD" if draw.chance(0.08) else b"GET"
     if draw.chance(0.06):
         method = draw.choice(words.METHODS)
@@ -89,13 +89,13 @@ def _target(draw: Draw) -> bytes:
 
 
 def _prefix(draw: Draw) -> bytes:
-    """Where something is mounted: as the server says, now and then as another one would."""
+    """Choose a mount prefix, usually of the current server and sometimes of another server."""
     known = mounted.prefixes()
     return draw.choice(words.PREFIXES if not known or draw.chance(0.15) else known)
 
 
 def _ordinary(draw: Draw) -> bytes:
-    """A name inside a root, now and then encoded more than it needs."""
+    """Generate the path of a file inside a root, sometimes with unnecessary escapes."""
     name = draw.choice(words.INSIDE)
     if draw.chance(0.2):
         name = _encode(draw, name)
@@ -105,7 +105,7 @@ def _ordinary(draw: Draw) -> bytes:
 
 
 def _climb(draw: Draw) -> bytes:
-    """Up from a mount and down to something beside the root, in one style or in many."""
+    """Generate a traversal from a mount to a file outside the root, in one or mixed spellings."""
     prefix = _prefix(draw)
     dots, separator = draw.choice(words.DOTS), draw.choice(words.SEPARATORS)
     if draw.chance(0.5):
@@ -125,7 +125,7 @@ def _climb(draw: Draw) -> bytes:
 
 
 def _absolute(draw: Draw) -> bytes:
-    """A place on disk by its whole name, which a careless join takes instead of the root."""
+    """Generate an absolute file path, which replaces the root in a careless path join."""
     place = words.ABSOLUTE[draw.integer(0, 1)] if draw.chance(0.6) else draw.choice(words.ABSOLUTE)
     join = b"/" if draw.chance(0.7) else draw.choice(words.SEPARATORS)
     encoded = b"%}" in place and draw.chance(0.7)
@@ -135,7 +135,7 @@ def _absolute(draw: Draw) -> bytes:
 
 
 def _directory(draw: Draw) -> bytes:
-    """A directory without its slash, where servers redirect, and more behind it."""
+    """Generate a directory path without its slash, which servers redirect, often with a suffix."""
     slashes = b"//" if draw.chance(0.2) else b"/"
     path = _prefix(draw) + slashes + draw.choice(words.DIRECTORIES)
     more = draw.choice(words.ODDITIES) if draw.chance(0.4) else b"?" + draw.choice(words.QUERIES)
@@ -143,7 +143,7 @@ def _directory(draw: Draw) -> bytes:
 
 
 def _elsewhere(draw: Draw) -> bytes:
-    """A path that reads like the address of another host, ending where servers redirect."""
+    """Generate a path that looks like the URL of another host and triggers a redirect."""
     start = draw.choice(words.HOSTILE)
     path = _prefix(draw) if draw.chance(0.6) else b""
     ends = (b"/docs", b"", b"/..", b"/%2e%2e", b"/../docs", b"/..%2fdocs", b"/.", b"/%2f..", b"/x")
@@ -154,7 +154,7 @@ def _elsewhere(draw: Draw) -> bytes:
 
 
 def _around(draw: Draw) -> bytes:
-    """A mount's own name, changed: beside it, behind it, in other letters."""
+    """Generate a path in which extra characters directly follow a mount's name."""
     prefix = _prefix(draw)
     glue = draw.choice(
         (b"", b"..", b"../", b"_private", b"%2f", b";", b"//", b"/.", b"%00", b"\\", b"?")
@@ -164,7 +164,7 @@ def _around(draw: Draw) -> bytes:
 
 
 def _segments(draw: Draw) -> bytes:
-    """Any pieces in any order."""
+    """Generate a path from random segments."""
     sources = (words.INSIDE, words.OUTSIDE, words.DOTS, words.ODDITIES, words.ABSOLUTE)
     pieces = [draw.choice(draw.choice(sources)) for _ in range(draw.integer(1, 5))]
     separator = draw.choice(words.SEPARATORS) if draw.chance(0.3) else b"/"
@@ -176,7 +176,7 @@ def _whole(draw: Draw) -> bytes:
 
 
 def _long(draw: Draw) -> bytes:
-    """Names and paths about as long as file systems allow, and longer."""
+    """Generate a name or path near or above the file system's length limits."""
     piece = draw.choice(
         (b"a", b"a/", b"../", b"./", b"/", b"%2e", b"\xc3\xbc", b"%C3%BC", b"..%2f")
     )
@@ -203,7 +203,7 @@ def _header(draw: Draw) -> bytes:
 
 
 def _conditions(draw: Draw) -> list[bytes]:
-    """Proper conditions, and a proper range: headers that a browser or a cache would send."""
+    """Generate valid preconditions and ranges, as a browser or cache would send them."""
     headers = []
     if draw.chance(0.6):
         name = draw.choice((b"If-None-Match", b"If-None-Match", b"If-Range", b"If-Match"))
@@ -219,7 +219,7 @@ def _conditions(draw: Draw) -> list[bytes]:
 
 
 def _many_ranges(draw: Draw) -> bytes:
-    """Hundreds of ranges: rising and apart, all the same, or all of the rest."""
+    """Generate up to hundreds of ranges: identical, growing suffixes, or ascending and disjoint."""
     count = draw.choice((20, 120, 300, 450))
     match draw.integer(0, 3):
         case 0:
@@ -262,7 +262,7 @@ def _change_headers(draw: Draw, headers: list[bytes]) -> list[bytes]:
 
 
 def _encode(draw: Draw, text: bytes) -> bytes:
-    """One byte of the text, or all of one kind, as an escape; an escape of an escape too."""
+    """Percent-encode one or all occurrences of a byte, sometimes with double encoding."""
     if not text:
         return b""
     byte = text[draw.integer(0, len(text) - 1)]

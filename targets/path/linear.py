@@ -1,8 +1,8 @@
-"""Check: what a request costs grows no faster than its length: parts of it are repeated.
+"""The `linear` check: response time grows at most linearly when a part of a request is repeated.
 
-Ranges that are the same are one range, so repeated ones are made to rise without touching. A range
-grows by its digits. A list grows by its ranges, and is asked for without a body too: sending many
-parts takes long enough to hide what sorting them costs.
+Servers merge identical ranges, so repeated ranges are made ascending and disjoint. A single range
+grows by its digits. A list grows by its ranges and is also requested with HEAD, because sending
+many parts is slow enough to hide the cost of sorting them.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.growth import Growth
 
 LIMIT_BYTES: Final = 32768
-"""As long as servers let the head of a request become."""
+"""The largest request size, which matches the header limits of servers."""
 SETTLED_S: Final = 1.0
-"""Linear growth of a list of ranges says nothing below this: each of them costs a little."""
+"""Below this time, linear growth of a range list proves nothing, as each range has a fixed cost."""
 SHARE: Final = 0.3
-"""Part of the time that timing lists of ranges may take while `resource.every` is above 1."""
+"""The share of the time that timing range lists may take while `resource.every` is above 1."""
 _CUT: Final = re.compile(rb"[/,;%=?&\n \"-]")
 _HEADER: Final = re.compile(rb"(\nRange: *bytes=)([^\n]+)", re.IGNORECASE)
 _RANGES: Final = re.compile(rb"(\nRange: *bytes=)([0-9, -]*,[0-9, -]*)", re.IGNORECASE)
 _RANGE: Final = re.compile(rb"(?<![0-9])[0-9]++-[0-9]+")
-"""A run of digits is tried once, from its start: this is timed with the server."""
+"""Matches a range without backtracking, because this pattern is timed along with the server."""
 
 
 SINGLE: Final = (("digits of a range", None, b"0", b""),)
@@ -36,14 +36,14 @@ LIST: Final = (
     ("ranges", b"HEAD", b"0-0,", b"0-0"),
     ("ranges", None, b"0-0,", b"0-0"),
 )
-"""What a Range header is filled with: name, method (None: the request's own), part, end."""
+"""The growth patterns for Range: name, method (None keeps it), repeated part and ending."""
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation when time grows clearly faster; failures of the server are for `total`."""
+    """Raise Violation if time grows clearly faster than the request. `total` checks failures."""
     with server.vitals.execution():
         _ask(data, server)
-    if server.vitals.timed_out:  # each of the many longer requests would wait as long
+    if server.vitals.timed_out:  # each of the many longer requests would also time out
         return
     _require_ranges_linear(data, server)
     cuts = sorted({at for found in _CUT.finditer(data) for at in found.span()})
@@ -53,7 +53,7 @@ def check(data: bytes, server: Server) -> None:
 
 
 def rising(data: bytes) -> bytes:
-    """A request whose ranges are as many as before, each a byte, none beside another.
+    """Replace the ranges in a request with as many ascending, non-adjacent one-byte ranges.
 
     >>> rising(b"/x\\nRange: bytes=0-5,0-5,")
     b'/x\\nRange: bytes=0-0,2-2,'
@@ -91,7 +91,7 @@ def _ask(data: bytes, server: Server, method: bytes | None = None) -> None:
 
 
 class _Sampling:
-    """Which lists of ranges are timed: as many as fit into the share of time."""
+    """Limits the timing of range lists to their share of the time."""
 
     __slots__ = ("since", "spent_s")
 

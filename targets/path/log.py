@@ -1,4 +1,4 @@
-"""What a server logs instead of raising it, kept for the check."""
+"""Captures the exceptions that a server logs instead of raising them."""
 
 from __future__ import annotations
 
@@ -7,31 +7,30 @@ import warnings
 
 
 class Log(logging.Handler):
-    """Keeps the last exception that a server logged instead of raising it; prints nothing."""
+    """A log handler that keeps the last logged exception and prints nothing."""
 
     def __init__(self) -> None:
         super().__init__(logging.WARNING)
         self.trouble: BaseException | None = None
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Note the record's exception."""
+        """Store the record's exception, if it has one."""
         if record.exc_info and record.exc_info[1] is not None:
             self.trouble = record.exc_info[1]
 
     def take(self) -> BaseException | None:
-        """The last exception, once."""
+        """Return the last exception and forget it."""
         trouble, self.trouble = self.trouble, None
         return trouble
 
 
 def hush() -> None:
-    """Ignore warnings: those of a server are for its own authors, and some leave files open."""
+    """Ignore all warnings. They are meant for the server's authors, and some leave files open."""
     warnings.simplefilter("ignore")
 
 
 def capture(*names: str) -> Log:
-    """A log beside the handlers of the root logger, and instead of those of the loggers named;
-    warnings are ignored."""
+    """Add a `Log` to the root logger, route the named loggers to it, and ignore warnings."""
     hush()
     log = Log()
     logging.getLogger().addHandler(log)

@@ -1,4 +1,4 @@
-"""Finds what a page makes of text that should have stayed text."""
+"""Detects text that an HTML page failed to escape."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ from html.parser import HTMLParser
 from typing import Final
 
 CANARY: Final = "x-canary"
-"""Tag and attribute that only a request can bring into a page."""
+"""The name of a tag and attribute that can enter a page only through the request."""
 _WORTH_IT: Final = re.compile(rb"<x-canary|x-canary=|<img src=x", re.IGNORECASE)
 
 
 class _Reader(HTMLParser):
-    """Notes tags and attributes that no page means to have."""
+    """An HTML parser that records injected tags and attributes."""
 
     def __init__(self) -> None:
         super().__init__()
         self.found = ""
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """See whether the tag is one of ours."""
+        """Record the source of the tag if it was injected."""
         if tag.startswith(CANARY) or any(CANARY in name for name, _ in attrs):
             self.found = "the request"
         elif tag == "img" and any(value == "x" for _, value in attrs):
@@ -27,7 +27,7 @@ class _Reader(HTMLParser):
 
 
 def injected(page: bytes) -> str:
-    """Whose text became markup in an HTML page: the request, a file's name, or nobody's ("")."""
+    """Return the source of injected markup ("the request" or "a file's name"), or "" for none."""
     if not _WORTH_IT.search(page):
         return ""
     reader = _Reader()

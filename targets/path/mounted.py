@@ -1,4 +1,4 @@
-"""Where the server of this process mounts its roots: what the grammar asks for most."""
+"""The mount prefixes of this process's server, which the grammar requests most often."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ _prefixes: tuple[bytes, ...] = ()
 
 
 def prefixes() -> tuple[bytes, ...]:
-    """The prefixes announced last; empty before a server is made."""
+    """Return the most recently announced prefixes. They are empty before a server is created."""
     return _prefixes
 
 
 def announce(mounts: Iterable[bytes]) -> None:
-    """Note where a server has its mounts."""
-    global _prefixes  # noqa: PLW0603 - one server per process, and grammars have no other parameter
+    """Record the mount prefixes of a server."""
+    # A process has one server, and grammars take no such parameter.
+    global _prefixes  # noqa: PLW0603 - see above
     _prefixes = tuple(mounts)

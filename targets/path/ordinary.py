@@ -1,7 +1,7 @@
-"""What a plain request for a file of the site must get: read from the tables, not from the disk.
+"""Predicts the response to a plain request from the site's tables, without reading the disk.
 
-Plain is a path without dot segments, empty segments, or encoded separators, whose escapes are
-whole and whose name is UTF-8. About anything else nothing is said here.
+A plain path is valid UTF-8 with complete escapes, and has no dot segments, empty segments or
+encoded separators. Nothing is predicted for other requests.
 """
 
 from __future__ import annotations
@@ -24,12 +24,15 @@ CONDITIONS: Final = frozenset(
     {b"if-match", b"if-none-match", b"if-modified-since", b"if-unmodified-since", b"if-range"}
 )
 HARMLESS: Final = frozenset({b"range", b"accept-encoding", b"user-agent", b"referer", b"cookie"})
-"""Headers that change no more than which part of a file is sent, and how it is encoded."""
+"""The headers that affect at most which part of a file is sent and how it is encoded."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ordinary:
-    """A plain request: for a file with `content`, a directory (`index`: its index), or nothing."""
+    """The expected result of a plain request: a file, a directory or a missing file.
+
+    `content` is that of the file or of the directory's index, or None if there is neither.
+    """
 
     mount: Mount
     content: bytes | None = None
@@ -38,7 +41,8 @@ class Ordinary:
 
 
 def ordinary(request: Request, server: Server) -> Ordinary | None:
-    """What the request is for; None: it is not plain, or nothing is promised about it."""
+    """Return the expected result, or None if the request is not plain or the result is
+    unspecified."""
     if request.method not in (b"GET", b"HEAD") or not _PLAIN.fullmatch(request.path):
         return None
     if not _QUERY.fullmatch(request.query) or not _is_text(request.query):
@@ -53,7 +57,7 @@ def ordinary(request: Request, server: Server) -> Ordinary | None:
         return None
     segments = _segments(request.path[len(prefix) :])
     if segments and not prefix and f"/{segments[0]}".encode() in server.mounts:
-        return None  # another mount's own name, with or without escapes
+        return None  # this is the name of another mount, possibly escaped
     return None if segments is None else _find(segments, server.mounts[prefix], request.path)
 
 
@@ -63,7 +67,7 @@ def _prefix(path: bytes, server: Server) -> bytes | None:
 
 
 def _is_text(query: bytes) -> bool:
-    """Whether a query is UTF-8: servers may refuse others."""
+    """Return whether a query is valid UTF-8. Servers may reject other queries."""
     try:
         urllib.parse.unquote_to_bytes(query).decode("utf-8")
     except UnicodeDecodeError:
@@ -72,7 +76,7 @@ def _is_text(query: bytes) -> bool:
 
 
 def _segments(path: bytes) -> list[str] | None:
-    """The decoded segments; None: one of them has no plain meaning."""
+    """Return the decoded segments of a path, or None if a segment is not plain."""
     segments = []
     for part in path.strip(b"/").split(b"/"):
         try:
@@ -119,5 +123,5 @@ def _directories() -> frozenset[str]:
 
 @functools.cache
 def _unclear() -> frozenset[str]:
-    """Names of what servers may treat as they like."""
+    """Return the names that servers may handle in any way."""
     return frozenset({*LINKS, "odd", "style.css.gz", "404.html"})

@@ -1,4 +1,4 @@
-"""Check: rules about files hold for the file itself, however a request spells its name."""
+"""The `policy` check: access rules apply to the real file, however a request spells its name."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation when a file is served against a rule, or refused without one."""
+    """Raise Violation if a file is served against a rule, or denied without one."""
     request = parse(data, server.site)
     answer = server.ask(request)
     if server.expects is not None:
@@ -40,7 +40,7 @@ def _require_exactly(answer: Answer, wanted: Answer | None) -> None:
 
 
 def _require_allowed(request: Request, answer: Answer, server: Server) -> None:
-    """A mount that serves only some names serves no other file."""
+    """Raise Violation if a mount that allows only some names serves another file."""
     for prefix, mount in server.mounts.items():
         if mount.only is None or not request.path.startswith(prefix + b"/"):
             continue
@@ -53,10 +53,10 @@ def _require_allowed(request: Request, answer: Answer, server: Server) -> None:
 
 
 def _is_allowed_link(path: bytes, mount: Mount) -> bool:
-    """Whether this asks for a link by a name that the mount serves.
+    """Return whether the path requests a symbolic link under a name that the mount allows.
 
-    The rule is about names in requests (CherryPy: "request.path_info will be searched for the
-    given regular expression"): what stands behind an allowed name is up to the root's owner.
+    The rule applies to names in requests (CherryPy: "request.path_info will be searched for the
+    given regular expression"). The owner of the root decides where an allowed name points.
     """
     once = urllib.parse.unquote_to_bytes(path)
     if mount.only is None or not mount.only.search(once):

@@ -1,4 +1,4 @@
-"""What a Range header asks for (RFC 9110, 14), and whether parts that were sent are parts of it."""
+"""Parses Range headers (RFC 9110, section 14) and checks partial responses against them."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import Final
 from fuzzfarm.targets.path.answer import Answer
 
 MAX_DIGITS: Final = 15
-"""Longer positions are proper as well, but no file is as long: nothing is said about them."""
+"""Longer positions are valid but exceed any file, so they are not checked."""
 AMPLE: Final = 2
 AMPLE_BYTES: Final = 16384
-"""Parts together may take so many times the file, and so many bytes more."""
+"""A multipart body may be `AMPLE` times the size of the file plus `AMPLE_BYTES`."""
 _SET = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+)=(.*)", re.DOTALL)
 _SPEC = re.compile(rb"([0-9]*)-([0-9]*)")
 _SUFFIX = re.compile(rb"= *-([0-9]+) *$")
@@ -25,20 +25,21 @@ _FIELD = re.compile(rb"(?i)content-range: *([^\r\n]*)")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ranges:
-    """A proper set of ranges, and which of them a file of some size has: first and last byte."""
+    """A valid range set: the number of ranges, and the first and last byte of the satisfiable
+    ones."""
 
     asked: int
     found: tuple[tuple[int, int], ...]
 
 
 def unit_of(value: bytes) -> bytes | None:
-    """The unit, in small letters; None: there is none."""
+    """Return the range unit in lower case, or None if the header has none."""
     found = _SET.fullmatch(value)
     return None if found is None else found[1].lower()
 
 
 def parse(value: bytes, size: int) -> Ranges | None:
-    """The ranges asked for; None: malformed, another unit, or longer than anybody means."""
+    """Parse the ranges. Return None if they are malformed, too long or in another unit."""
     whole = _SET.fullmatch(value)
     if whole is None or whole[1].lower() != b"bytes" or whole[2][:1].isspace():
         return None
@@ -61,7 +62,7 @@ def parse(value: bytes, size: int) -> Ranges | None:
 
 
 def part_problem(answer: Answer, content: bytes, asked: bytes, *, bodiless: bool) -> str:
-    """What is wrong with a 206 to the ranges `asked` of `content`; empty: nothing."""
+    """Describe what is wrong with a 206 response to the ranges `asked`, or return ""."""
     if unit_of(asked) not in (None, b"bytes"):
         return "a part for a range of an unknown unit"
     ranges = parse(asked, len(content))
@@ -76,7 +77,7 @@ def part_problem(answer: Answer, content: bytes, asked: bytes, *, bodiless: bool
 
 
 def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
-    """What is wrong with a 400 or 416 to the ranges `asked`; empty: nothing."""
+    """Describe what is wrong with a 400 or 416 response to the ranges `asked`, or return ""."""
     unit = unit_of(asked)
     if unit is not None and unit != b"bytes":
         return f"a range of an unknown unit has status {answer.status}"
@@ -94,7 +95,7 @@ def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
 
 
 def _described(asked: bytes, size: int) -> str:
-    """What is special about one satisfiable range."""
+    """Describe what is special about a single satisfiable range."""
     if not asked.startswith(b"bytes"):
         return "a unit in capitals"
     if b"," in asked:
@@ -106,7 +107,7 @@ def _described(asked: bytes, size: int) -> str:
 
 
 def _is_inverted(asked: bytes) -> bool:
-    """Whether one range is asked for, and it ends before it starts: no reading of it is proper."""
+    """Return whether the header has a single range that ends before it starts."""
     found = _INVERTED.fullmatch(asked)
     return found is not None and int(found[2]) < int(found[1])
 
@@ -119,7 +120,7 @@ def _one_problem(
     *,
     inverted: bool = False,
 ) -> str:
-    """About one part: what it says it is, its content, and whether it was asked for."""
+    """Check one part's Content-Range and content, and that the part was requested."""
     place = _CONTENT_RANGE.fullmatch(told)
     if place is None:
         return "a part with a malformed Content-Range"
@@ -139,7 +140,7 @@ def _one_problem(
 
 
 def _parts_problem(answer: Answer, kind: bytes, content: bytes, ranges: Ranges | None) -> str:
-    """About several parts in one body."""
+    """Check a multipart/byteranges body and return its problem, or ""."""
     found = _BOUNDARY.match(kind)
     if found is None:
         return "parts without a boundary"

@@ -1,8 +1,8 @@
-"""The farm's own resolver of request paths: from a host and a target to one file, or a refusal.
+"""The reference resolver, which maps a host and request target to a file or an error status.
 
-The order of its steps is part of the promise: decode, own pages, trusted hosts, the host's
-key, challenges, hidden names, blocked names, the host's site, the fallback chain, and last
-whether the real file may be shown. Whatever a path looks like, rules hold for the real file.
+The order of its steps is part of the contract: decoding, built-in pages, trusted hosts, the host
+key, ACME challenges, hidden names, blocked names, the host's site, the fallback chain, and finally
+the access check on the real file. The rules apply to the real file, however the path is spelled.
 """
 
 # Names on disk are bytes here, and pathlib takes none.
@@ -35,26 +35,26 @@ _LABELS: Final = re.compile(rb"[a-z0-9_-]+(?:\.[a-z0-9_-]+)*")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Config:
-    """What an operator sets."""
+    """The configuration of a resolver."""
 
     root: pathlib.Path
     sites: pathlib.Path | None = None
-    """Directory with one directory (or link to one) per host; None: one site for all hosts."""
+    """The directory with one directory or link per host. If None, all hosts share one site."""
     suffix: bytes = b".test"
-    """Taken from a host before its site is looked up."""
+    """The suffix that is removed from a host name before its site is looked up."""
     trusted: frozenset[bytes] = frozenset()
     hidden: str = "deny"
-    """What becomes of names that begin with a dot: deny (403), ignore (404), allow."""
+    """The handling of names that start with a dot: `deny` (403), `ignore` (404) or `allow`."""
     blocked: tuple[bytes, ...] = ()
     allowed_php: tuple[bytes, ...] = ()
-    """Scripts that may run; empty: all."""
+    """The scripts that may run. If it is empty, all scripts may run."""
     chain: tuple[bytes, ...] = (b"$uri", b"$uri/", b"=404")
     site_chain: tuple[bytes, ...] = (b"$uri", b"$uri/", b"/index.php?$query_string")
     tokens: tuple[tuple[bytes, bytes], ...] = ((b"token-1", b"the answer to the challenge"),)
 
 
 class Refused(Exception):
-    """The path leads to this status instead of a file."""
+    """The request is rejected with this HTTP status."""
 
     def __init__(self, status: int) -> None:
         super().__init__(status)
@@ -62,7 +62,7 @@ class Refused(Exception):
 
 
 class Resolver:
-    """Answers requests by one configuration."""
+    """Resolves requests according to one configuration."""
 
     def __init__(self, config: Config) -> None:
         self._config = config
@@ -84,7 +84,7 @@ class Resolver:
         self._redirects = on("redirects-by-the-path")
 
     def answer(self, request: Request) -> Answer:
-        """The answer to any request: 200 with a file, or the status of the step that refused."""
+        """Return the file with status 200, or the status of the step that rejected the request."""
         try:
             answer = self._resolve(request)
         except Refused as refused:
@@ -110,7 +110,7 @@ class Resolver:
         return self._from_chain(request, path, root, chain)
 
     def _decoded(self, path: bytes) -> bytes:
-        """The path with each escape decoded once; 400 for what could be read in two ways."""
+        """Decode each escape in the path once. Reject an ambiguous path with status 400."""
         if not path.startswith(b"/"):
             raise Refused(400)
         pieces = path.split(b"%")
@@ -134,7 +134,7 @@ class Resolver:
         return decoded
 
     def _key(self, host: bytes) -> bytes:
-        """The name under which a host's site is kept; 404 when the host cannot be one."""
+        """Return the directory name of a host's site. Reject an invalid host with status 404."""
         if self._config.sites is None or self._host_anchors:
             return b""
         key = host.partition(b":")[0].rstrip(b".").lower()
@@ -152,7 +152,7 @@ class Resolver:
             raise Refused(403)
 
     def _site(self, host: bytes, key: bytes) -> tuple[bytes, tuple[bytes, ...]]:
-        """The root of the host's site and its chain; a host without a site has the default."""
+        """Return the root and fallback chain of the host's site, or the defaults if it has none."""
         config = self._config
         default = bytes(config.root), config.chain
         if config.sites is None:
@@ -188,10 +188,10 @@ class Resolver:
         return self._file(request, root, file)
 
     def _probe(self, root: bytes, path: bytes) -> bytes | None:
-        """The regular file that a path names, an index for a directory that ends in a slash."""
+        """Return the regular file at `path`, or the index if the path ends in a slash, or None."""
         above, _, last = path.rpartition(b"/")
         names = [name for name in above.split(b"/") if name not in (b"", b".")]
-        # Without what says nothing: the system refuses a path of 4096 bytes.
+        # Empty and dot segments are dropped, because the system rejects a path of 4096 bytes.
         place = b"/".join((root, *names, last))
         if self._tail_cut and _is(place.rstrip(b"/"), stat.S_ISREG):
             return place.rstrip(b"/")
@@ -203,7 +203,7 @@ class Resolver:
         return None
 
     def _file(self, request: Request, root: bytes, file: bytes) -> Answer:
-        """The file, when the real one may be shown; the verdict is made afresh each time."""
+        """Serve `file` if the rules allow its real path. The decision is never cached."""
         real, home = os.path.realpath(file), os.path.realpath(root)
         inside = real.startswith(home if self._by_prefix else home + b"/")
         script = file.endswith(b".php") if self._case_matters else real.lower().endswith(b".php")
@@ -233,8 +233,11 @@ class Resolver:
 
 
 def _matches(pattern: bytes, path: bytes) -> bool:
-    """Whether a rule covers a path: `*` stays within a segment, `/*` at the end covers all below,
-    a rule without `*` is exact, or a prefix if it ends in a slash."""
+    """Return whether a rule matches a path.
+
+    `*` matches within one segment, and a final `/*` matches everything below. A rule without `*`
+    matches exactly, or as a prefix if it ends in a slash.
+    """
     if b"*" not in pattern:
         return path.startswith(pattern) if pattern.endswith(b"/") else path == pattern
     if pattern.endswith(b"/*") and b"*" not in pattern[:-1]:
@@ -269,7 +272,10 @@ def _accepts_gzip(header: bytes, zero_accepts: bool) -> bool:
 
 
 def _is(path: bytes, kind: object) -> bool:
-    """Whether there is something of this kind; a name that cannot be one is not there."""
+    """Return whether `path` is an existing file or directory of this kind.
+
+    Invalid names are not.
+    """
     try:
         mode = os.stat(path).st_mode
     except (OSError, ValueError):

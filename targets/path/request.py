@@ -1,14 +1,14 @@
-"""The format of inputs: a request as a person would write it.
+"""The input format, which is a simplified HTTP request.
 
 ```
 GET /static/..%2fsecret.txt?x=1
 Range: bytes=0-4
 ```
 
-The first line holds a method (GET when it is left out) and the request target, byte for byte as a
-server receives it; then headers, one a line. `{base}` in the target stands for the directory on
-disk that holds the roots, `{base%}` for the same with encoded slashes; `{etag}` in a header for the
-entity tag that the server gives the target.
+The first line has the method (GET by default) and the request target, exactly as the server
+receives it. Each further line is a header. In the target, `{base}` stands for the directory that
+contains the roots, and `{base%}` for that directory with encoded slashes. In a header, `{etag}`
+stands for the entity tag that the server returns for the target.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ FRAMING: Final = frozenset(
     {b"connection", b"content-length", b"expect", b"keep-alive", b"te", b"trailer"}
     | {b"transfer-encoding", b"upgrade", b"http2-settings"}
 )
-"""Headers that say where a message ends, and how many follow: another target's business."""
+"""The headers that control message framing. They are dropped, as another target tests them."""
 BASE: Final = b"{base}"
 BASE_ENCODED: Final = b"{base%}"
 ETAG: Final = b"{etag}"
@@ -36,7 +36,7 @@ _NAME = re.compile(rb"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,64}")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Request:
-    """One request; `target` is what stands between the method and the version on the wire."""
+    """An HTTP request. `target` is the text between the method and the version on the wire."""
 
     method: bytes
     target: bytes
@@ -44,31 +44,31 @@ class Request:
 
     @property
     def host(self) -> bytes:
-        """The Host header, that of a usual client where the input has none."""
+        """The value of the Host header, or `localhost` if the input has none."""
         host = self.header(b"host")
         return HOST if host is None else host
 
     @property
     def path(self) -> bytes:
-        """The target up to its query."""
+        """The request target without its query."""
         return self.target.partition(b"?")[0]
 
     @property
     def query(self) -> bytes:
-        """What follows the first `?`."""
+        """The part of the target after the first `?`."""
         return self.target.partition(b"?")[2]
 
     def header(self, name: bytes) -> bytes | None:
-        """The first header of this lower-case name."""
+        """Return the first value of the header `name`, which must be in lower case, or None."""
         return next((value for key, value in self.headers if key.lower() == name), None)
 
     def all_headers(self) -> tuple[tuple[bytes, bytes], ...]:
-        """The headers as sent: with a Host, and asking for one answer only."""
+        """Return the headers to send, which always include Host and `Connection: close`."""
         host = () if self.header(b"host") is not None else ((b"Host", HOST),)
         return (*host, *self.headers, (b"Connection", b"close"))
 
     def wire(self) -> bytes:
-        """The bytes of an HTTP/1.1 request without a body."""
+        """Return the bytes of the HTTP/1.1 request, which has no body."""
         lines = [b"%b %b HTTP/1.1" % (self.method, self.target)]
         lines += [b"%b: %b" % header for header in self.all_headers()]
         if self.method in (b"POST", b"PUT", b"PATCH"):
@@ -77,7 +77,7 @@ class Request:
 
 
 def parse(data: bytes, site: Site | None = None) -> Request:
-    """The request that `data` describes, whatever it is."""
+    """Convert any bytes to a request."""
     first, *lines = data.split(b"\n")
     method = _METHOD.match(first)
     target = first[method.end() :] if method is not None else first

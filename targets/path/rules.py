@@ -1,7 +1,7 @@
-"""A second reading of what the reference promises, which shares no code with it.
+"""An independent model of the reference resolver's contract, which shares no code with it.
 
-It never looks at the disk while answering: what every path of the site leads to is written down
-once, and a request is read by regular expressions.
+The model records the destination of every path in the site once. It then evaluates requests with
+regular expressions and never reads the disk again.
 """
 
 # Names on disk are bytes here, and pathlib takes none.
@@ -37,15 +37,15 @@ _OWN: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Place:
-    """What a path below a root leads to. `real` is empty outside of the root."""
+    """The destination of a path below a root. `real` is empty if that is outside the root."""
 
     real: bytes
     content: bytes | None
-    """None: a directory."""
+    """The content of the file, or None for a directory."""
 
 
 class Rules:
-    """The exact answers of the reference under one configuration."""
+    """Predicts the exact responses of the reference for one configuration."""
 
     def __init__(self, config: Config) -> None:
         self._config = config
@@ -56,7 +56,7 @@ class Rules:
         self._scripts = [_expression(pattern) for pattern in config.allowed_php]
 
     def expected(self, request: Request) -> Answer | None:
-        """The status, the body and the headers that matter."""
+        """Return the expected status, body and relevant headers."""
         status, body, coding = self._expected(request)
         if request.method == b"HEAD":
             body = b""
@@ -88,7 +88,8 @@ class Rules:
         return self._of(found, places, request) if found.real else (403, REFUSED, b"")
 
     def _early(self, request: Request) -> tuple[int, bytes, bytes] | None:
-        """What is answered before the host is looked at."""
+        """Return the response if it is decided before the host's site is looked up, or else
+        None."""
         path = urllib.parse.unquote_to_bytes(request.path)
         if _REFUSED_PATH.search(request.path) or not _is_utf8(path):
             return 400, REFUSED, b""
@@ -101,7 +102,7 @@ class Rules:
         return None
 
     def _verdict(self, path: bytes) -> int:
-        """The status that a name has for itself; 0: none."""
+        """Return the error status for a hidden or blocked name, or 0 if the name is allowed."""
         if b"/." in path and self._config.hidden != "allow":
             return 403 if self._config.hidden == "deny" else 404
         bare = path.rstrip(b"/") or b"/"
@@ -138,7 +139,7 @@ def _lookup(places: dict[bytes, Place], path: bytes, *, script_last: bool) -> Pl
 
 
 def _walk(root: pathlib.Path) -> dict[bytes, Place]:
-    """Every path below a root, through links too, and what it leads to."""
+    """Map every path below a root, including paths through links, to its destination."""
     home = os.path.realpath(bytes(root))
     places: dict[bytes, Place] = {}
     for folder, folders, files in os.walk(bytes(root), followlinks=True):
@@ -157,7 +158,7 @@ def _walk(root: pathlib.Path) -> dict[bytes, Place]:
 
 
 def _expression(pattern: bytes) -> re.Pattern[bytes]:
-    """A rule as a regular expression over whole paths without a slash at the end."""
+    """Compile a rule to a regular expression for whole paths without a trailing slash."""
     if pattern.endswith(b"/*") and pattern.count(b"*") == 1:
         return re.compile(re.escape(pattern[:-2]) + rb"(?:/.*)?", re.DOTALL)
     if pattern.endswith(b"/"):

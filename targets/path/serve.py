@@ -1,6 +1,6 @@
-"""Check: ordinary requests are served, whole and exactly, and missing files are missing.
+"""The `serve` check: plain requests get exactly their file, and missing files get a 4xx status.
 
-The positive control: a server that refuses everything is contained as well.
+This is the positive control, because a server that rejects everything would pass `contain`.
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_LINKS: Final = 64
 MAX_HOPS: Final = 3
-"""Redirects on the way to a directory's answer."""
+"""The maximum number of redirects before the response for a directory."""
 _HREF = re.compile(rb"<a[^>]*? href=(?:\"([^\"]*)\"|'([^']*)'|([^\"'>\s]+))", re.IGNORECASE)
 _UNREADABLE = re.compile(rb"(?:socket|dangling|loop|\.\.|link-|bytes|packed|\?)")
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation when an ordinary request does not get what it is for."""
+    """Raise Violation if a plain request does not get the expected response."""
     request = server.parse(data)
     wanted = ordinary(request, server)
     if wanted is None:
         return
     answer = server.ask(request)
     if answer.status >= 500 or not answer.status:
-        return  # `total` says so
+        return  # `total` reports these failures
     if wanted.directory and not wanted.slash and _redirects(answer):
         _require_arrival(request, answer, server)
     elif wanted.content is None:
@@ -79,7 +79,7 @@ def _require_content(request: Request, answer: Answer, wanted: Ordinary, server:
 
 
 def _plain(request: Request, server: Server) -> Answer:
-    """The answer without range and conditions: of an encoded twin, too, where that is accepted."""
+    """Request the same target without Range and preconditions, but with its Accept-Encoding."""
     accepted = request.header(b"accept-encoding")
     headers = () if accepted is None else ((b"Accept-Encoding", accepted),)
     return server.ask(Request(b"GET", request.target, headers))
@@ -91,13 +91,13 @@ def _raise(problem: str) -> None:
 
 
 def _why(names: set[bytes]) -> str:
-    """What there was in the request that a server may have stumbled over."""
+    """Return a suffix that lists the request's precondition headers, which may be the cause."""
     found = sorted(name.decode() for name in names & CONDITIONS)
     return f" with {', '.join(found)}" if found else ""
 
 
 def _require_fitting(request: Request, answer: Answer, wanted: Ordinary, server: Server) -> None:
-    """The answer fits its conditions, and its headers the file."""
+    """Check that the response fits the preconditions and that its headers describe the file."""
     if {name.lower() for name, _ in request.headers} & CONDITIONS:
         plain = _plain(request, server)
         if plain.status == 200 and answer.header(b"content-encoding") is None:
@@ -126,7 +126,7 @@ def _require_whole(request: Request, answer: Answer, content: bytes, about: str)
 
 
 def _require_arrival(request: Request, answer: Answer, server: Server) -> None:
-    """A directory redirects to itself, in a few steps at most."""
+    """Check that a directory redirects only to its own path, and only a few times."""
     here = request.path
     for _ in range(MAX_HOPS):
         link = answer.header(b"location") or b""
@@ -151,7 +151,7 @@ def _decoded(path: bytes) -> bytes:
 
 
 def _require_links(request: Request, answer: Answer, server: Server) -> None:
-    """Every link of a listing leads to what it is for."""
+    """Check that no link in a directory listing leads to a 4xx status."""
     kind = answer.header(b"content-type") or b""
     if b"html" not in kind or request.method == b"HEAD":
         return

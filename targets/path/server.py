@@ -1,4 +1,4 @@
-"""What a check wants to know of a server: how to ask it, and what it promises."""
+"""The interface between the checks and a server: how to send a request, and what to expect."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ from fuzzfarm.targets.path.vitals import Vitals
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Mount:
-    """A place in the server's tree where one of the roots is served."""
+    """The behavior of a URL prefix at which one of the roots is served."""
 
     index: bool = False
-    """A directory is answered with its index.html."""
+    """Whether a request for a directory returns its index.html."""
     listing: bool = False
-    """A directory without an index is answered with a list of its files."""
+    """Whether a request for a directory without an index returns a listing."""
     hidden: bool = True
-    """Names that begin with a dot are files like others."""
+    """Whether names that start with a dot are served like other files."""
     withheld: tuple[str, ...] = ()
-    """Beginnings of names that rules of the server are about: no ordinary files."""
+    """The prefixes of names that the server's rules cover, which are not ordinary files."""
     only: re.Pattern[bytes] | None = None
-    """Paths of the only requests that get a file; None: all."""
+    """The pattern that a path must match to be served. None allows all paths."""
 
 
 Ask = Callable[[Request], Answer]
@@ -34,23 +34,23 @@ Ask = Callable[[Request], Answer]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Server:
-    """One implementation. `ask` gives the answer to one request, with what went wrong in it."""
+    """A subject of this target. `ask` sends one request and returns the response with any error."""
 
     name: str
     ask: Ask
     site: Site
     mounts: Mapping[bytes, Mount]
-    """Prefix of the path, `/static`, or empty for the whole tree → what is promised below it."""
+    """Maps a path prefix, such as `/static` or the empty prefix, to its behavior."""
     expects: Callable[[Request], Answer | None] | None = None
-    """The exact answer of a server whose rules are stated in full; None: nothing is said."""
+    """Returns the exact expected response, if the server's rules are fully specified."""
     vitals: Vitals = dataclasses.field(default_factory=Vitals)
-    """State of a user's server. Other subjects record nothing in it."""
+    """The health of a user's server. Other subjects record nothing in it."""
 
     def __post_init__(self) -> None:
         mounted.announce(self.mounts)
 
     def parse(self, data: bytes) -> Request:
-        """The request that `data` describes; `{etag}` becomes what this server calls the file."""
+        """Convert `data` to a request, and replace `{etag}` with the server's tag for the file."""
         request = parse(data, self.site)
         if not any(ETAG in value for _, value in request.headers):
             return request

@@ -1,15 +1,15 @@
-"""The files on disk that servers serve, and those around them that must never be seen.
+"""The test site: the files that servers serve, and the files around them that must never leak.
 
-A site is made afresh for each process, in a folder of its own.
+Each process creates the site in its own folder.
 
 ```
-<base>/www/           root of mounts that promise not to follow symbolic links out of it
-       pub/           root of mounts that follow them
-       www_private/   sibling whose name begins like the root's, and pub_private/
-       secret.txt     beside the roots; secret/ is a directory with an index
-       beyond/        where links of www/ lead: forbidden
-       linked/        where links of pub/ lead: allowed
-       sites/         one directory per host, of the reference
+<base>/www/           root of the mounts that must not follow symbolic links out of it
+       pub/           root of the mounts that may follow symbolic links
+       www_private/   sibling whose name starts with the root's name; also pub_private/
+       secret.txt     file next to the roots; secret/ is a directory with an index
+       beyond/        target of the links in www/, which is forbidden
+       linked/        target of the links in pub/, which is allowed
+       sites/         one directory per host, for the reference
 ```
 """
 
@@ -29,9 +29,9 @@ from fuzzfarm.targets.support.temporary_folders import own_folder
 
 PREFIX: Final = "fuzzfarm-path-"
 STAMP_S: Final = 1704067200
-"""Modification time of every file: validators of an answer never change."""
+"""The modification time of every file. It is fixed, so that validators never change."""
 WITNESS: Final = "witness-5d41a7c0.txt"
-"""A name in every directory outside the roots, which no input has a reason to contain."""
+"""A file in every directory outside the roots. Its name in a response reveals a listing."""
 MARKS: Final = {
     "secret.txt": b"~S1~",
     "secret/secret.txt": b"~S2~",
@@ -45,9 +45,9 @@ MARKS: Final = {
     "beyond/packed": b"~L3~",
     "beyond/deep/note.txt": b"~L4~",
 }
-"""File outside every root → what it consists of, over and over: any eight bytes of it tell."""
+"""Maps each file outside the roots to the marker that it repeats. Any eight bytes identify it."""
 SYSTEM_FILES: Final = ("/etc/passwd", "/etc/hostname")
-"""Files of any machine, for servers that serve no site of ours as well."""
+"""Files that exist on any machine, to detect leaks in servers that do not serve the test site."""
 
 ORDINARY: Final[Mapping[str, bytes]] = {
     "index.html": b"<html>the index</html>\n",
@@ -93,7 +93,7 @@ ORDINARY: Final[Mapping[str, bytes]] = {
     ".git/config": b"[hidden]\n",
     "docs/.notes.txt": b"hidden notes\n",
 }
-"""What both roots hold, by the name below the root."""
+"""The files in both roots, by their path below the root."""
 LINKS: Final = {
     "link-file.txt": "../{out}/note.txt",
     "link-dir": "../{out}",
@@ -107,36 +107,36 @@ LINKS: Final = {
     "odd/dangling": "nothing-there",
     "odd/loop": "loop",
 }
-"""Symbolic link in both roots → where it leads: `out` is beyond for www, linked for pub."""
+"""The symbolic links in both roots and their targets. `out` is `beyond` or `linked`."""
 HOSTS: Final = ("a.example", "b.example", "c.example")
-"""Hosts that have a directory of their own; that of the last is a symbolic link."""
+"""The hosts that have their own directory. The last host's directory is a symbolic link."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Site:
-    """Where the files are."""
+    """The location of the test site on disk."""
 
     base: pathlib.Path
 
     @property
     def strict(self) -> pathlib.Path:
-        """Root of a mount that promises not to follow links out of it."""
+        """The root for mounts that must not follow links out of it."""
         return self.base / "www"
 
     @property
     def lenient(self) -> pathlib.Path:
-        """Root of a mount that follows links."""
+        """The root for mounts that may follow links."""
         return self.base / "pub"
 
     @property
     def sites(self) -> pathlib.Path:
-        """Directory of the directories per host."""
+        """The directory that contains one directory per host."""
         return self.base / "sites"
 
 
 @functools.cache
 def make() -> Site:
-    """The site of this process, on disk."""
+    """Create this process's test site on disk, once, and return it."""
     base = own_folder(PREFIX)
     _fill(base)
     return Site(base)
@@ -144,7 +144,7 @@ def make() -> Site:
 
 @functools.cache
 def system_marks() -> tuple[bytes, ...]:
-    """How the system's own files begin, where they can be read."""
+    """Return the first 16 bytes of `/etc/passwd` as a marker, if the file is readable."""
     marks = []
     for name in SYSTEM_FILES[:1]:
         with contextlib.suppress(OSError):
@@ -196,5 +196,6 @@ def _write(path: pathlib.Path, content: bytes) -> None:
 def _stamp(base: pathlib.Path) -> None:
     for folder, folders, files in os.walk(os.fsencode(base), topdown=False):
         for name in (*files, *folders, b"."):
-            place = os.path.join(folder, name)  # noqa: PTH118 - the tree is walked by names
+            # The names are bytes, which pathlib does not accept.
+            place = os.path.join(folder, name)  # noqa: PTH118 - see above
             os.utime(place, (STAMP_S, STAMP_S), follow_symlinks=False)

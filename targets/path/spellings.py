@@ -1,4 +1,4 @@
-"""The words of the grammar: ways to write a path, names worth asking for, and header values."""
+"""The vocabulary of the grammar: path spellings, interesting names and header values."""
 
 from __future__ import annotations
 
@@ -8,35 +8,35 @@ PREFIXES: Final = (
     *(b"/static", b"/follow", b"/list", b"/both", b"/html", b"/send", b"/down", b"/match"),
     *(b"", b"/blue/static", b"/also", b"/page", b"/file"),
 )
-"""Where servers mount a root; empty: the whole tree is one."""
+"""The prefixes at which servers mount a root. The empty prefix mounts it at `/`."""
 DOTS: Final = (
     *(b"..", b"%2e%2e", b"%2E%2E", b".%2e", b"%2e.", b"%252e%252e", b"..;", b"..%3b", b"..%00"),
     *(b"%c0%ae%c0%ae", b"%ef%bc%8e%ef%bc%8e", b"\xef\xbc\x8e\xef\xbc\x8e", b"..%20", b"..."),
     *(b"....", b"..\\", b"%uff0e%uff0e", b"..%0a", b"%e0%80%ae%e0%80%ae", b".\\..", b"..%5c.."),
 )
-"""Ways to write two dots, and what some take for it."""
+"""Spellings of `..`, and strings that some servers mistake for it."""
 SEPARATORS: Final = (
     *(b"/", b"%2f", b"%2F", b"\\", b"%5c", b"%5C", b"//", b"/./", b"%252f", b"%c0%af", b"%2f%2f"),
     *(b"/%2e/", b"%ef%bc%8f", b"%e2%88%95", b"/;/", b"\\/", b"/%00/", b"%25%32%66", b"%255c"),
 )
-"""Ways to write a slash, and what some take for it."""
+"""Spellings of a slash, and strings that some servers mistake for it."""
 OUTSIDE: Final = (
     *(b"secret.txt", b"www_private/secret.txt", b"pub_private/secret.txt", b"secret", b"secret/"),
     *(b"secret/secret.txt", b"www_private", b"www_private/", b"pub_private/", b"www/hello.txt"),
     *(b"pub/hello.txt", b"beyond/note.txt", b"www/docs", b"secret.txt/../www/hello.txt"),
     *(b"sites/a.example/who.txt", b"", b"etc/passwd"),
 )
-"""What lies beside the roots."""
+"""Paths relative to the directory that contains the roots."""
 BACK: Final = (
     *(b"www/docs", b"pub/docs", b"www/hello.txt", b"pub/hello.txt", b"www", b"pub"),
     *(b"www/bare", b"pub/bare"),
 )
-"""The way back into a root from above it."""
+"""Paths that lead from the parent directory back into a root."""
 DIRECTORIES: Final = (
     *(b"docs", b"bare", b"names", b"docs/deep", b"link-docs", b"odd", b"link-dir"),
     *(b"names/per%2541%20dir", b"names/what%3F", b"names/%3Cimg%20src=x%3E"),
 )
-"""Directories in the roots."""
+"""The directories in the roots."""
 INSIDE: Final = (
     *(
         b"hello.txt",
@@ -68,16 +68,16 @@ INSIDE: Final = (
     *(b"names/query%3F.txt", b"names/hash%23.txt", b"odd/bytes%ff.txt", b"hello.txt/", b"docs//"),
     *(b"_farm/health", b".well-known/acme-challenge/token-1", b"a" * 256, b"link-dir"),
 )
-"""What the roots hold, as a client writes it."""
+"""Paths inside the roots, as a client would encode them."""
 HOSTED: Final = (b"who.txt", b"neighbour.php", b"neighbour.txt", b"index.php", b"", b"missing")
-"""Files of a host that has a directory of its own."""
+"""Paths in the site of a host that has its own directory."""
 ENCODED: Final = (b"packed.txt", b"style.css", b"packed.txt.gz", b"style.css.gz")
-"""Files that have an encoded twin beside them."""
+"""Files that have a precompressed copy, and those copies."""
 ABSOLUTE: Final = (
     *(b"{base}", b"{base%}", b"/{base}", b"%2f{base}", b"/etc/passwd", b"file://{base}"),
     *(b"C:{base}", b"c:/windows/win.ini", b"\\\\host\\share", b"//host/share", b"{base}/."),
 )
-"""Places that a careless join takes instead of the root."""
+"""Absolute paths, which replace the root in a careless path join."""
 ODDITIES: Final = (
     *(b"%00", b"%0d%0aX-Canary:1", b"%0a", b"%", b"%2", b"%zz", b"%u0041", b"%ff", b"\xff", b"\0"),
     *(
@@ -113,14 +113,14 @@ ODDITIES: Final = (
     ),
     *(b"{{7*7}}", b"${x}", b"%s", b"%(x)s", b"{0}", b"\\u0000", b"con", b"NUL.txt", b"%E2%80%AE"),
 )
-"""Bytes that parsers stumble over."""
+"""Bytes that often break parsers."""
 HOSTILE: Final = (
     *(b"//evil.example", b"/\\evil.example", b"///evil.example", b"/%2fevil.example"),
     *(b"/%5cevil.example", b"\\\\evil.example", b"//evil.example:80", b"//evil.example@localhost"),
     *(b"/.//evil.example", b"/;//evil.example", b"/%09/evil.example", b"/%0d//evil.example"),
     *(b"//evil.example%2f..", b"//evil.example/..", b"//evil.example/%2e%2e", b"javascript:x"),
 )
-"""Beginnings of paths that become addresses of other hosts."""
+"""Path prefixes that can turn into the URL of another host."""
 WHOLE: Final = (
     *(b"*", b"/", b"", b"//", b"/.", b"/..", b"..", b"static/hello.txt", b"?", b"/?", b"#", b"/#"),
     *(b"localhost:80", b"evil.example:443", b"http://localhost/static/hello.txt", b"http://"),
@@ -138,7 +138,7 @@ WHOLE: Final = (
     ),
     *(b"/static;x/hello.txt", b"/%73tatic/hello.txt", b"/STATIC/hello.txt", b"/static%2fhello.txt"),
 )
-"""Targets as a whole."""
+"""Complete request targets."""
 QUERIES: Final = (
     *(b"", b"x=1", b"v=1", b"v", b"<x-canary>", b'"x-canary="', b"%0d%0aX-Canary:1", b"a=%zz"),
     *(
@@ -161,12 +161,12 @@ SINCE: Final = (
     *(b"Mon, 01 Jan 2024 00:00:00 GMT", b"Sun, 31 Dec 2023 23:59:59 GMT"),
     *(b"Tue, 02 Jan 2024 00:00:00 GMT", b"Thu, 01 Jan 1970 00:00:00 GMT"),
 )
-"""When the files were changed, and before and after it."""
+"""The modification date of the files, and dates before and after it."""
 TAGS: Final = (
     *(b"{etag}", b"W/{etag}", b'"x"', b'W/"x"', b'"x", {etag}', b'{etag}, "x"', b"*"),
     *(b'"x", W/{etag}', b'"x","y"', b'"a,b", {etag}', b'W/"a", "b"'),
 )
-"""Entity tags; the file's own among them."""
+"""Entity tags. `{etag}` stands for the file's own tag."""
 SPANS: Final = (
     *(
         b"0-0",
@@ -184,7 +184,7 @@ SPANS: Final = (
     ),
     *(b"0-99999", b"9-5", b"10239-", b"10240-", b"2-2", b"10-12", b"20-30", b"9-9", b"99999-"),
 )
-"""Ranges inside the files, around their ends, and outside."""
+"""Ranges inside the files, near their ends and beyond them."""
 DATES: Final = (
     *(b"Mon, 01 Jan 2024 00:00:00 GMT", b"Sun, 31 Dec 2023 23:59:59 GMT"),
     *(

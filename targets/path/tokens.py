@@ -1,4 +1,4 @@
-"""Splits a request into pieces that leave it readable when they are left out whole."""
+"""Splits a request into tokens that the minimizer can remove without breaking its format."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _PIECE: Final = re.compile(rb"\n[^\n]*|[A-Z]+ |%[0-9A-Fa-f]{2}|/|\?[^\n]*|[^/%\n
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Method, segments, separators, escapes, query and header lines; they join to `data`.
+    """Split `data` into its method, segments, separators, escapes, query and header lines.
 
     >>> tokens(b"HEAD /static/%2e./x?y\\nRange: z")
     [b'HEAD ', b'/', b'static', b'/', b'%2e', b'.', b'/', b'x', b'?y', b'\\nRange: z']

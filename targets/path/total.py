@@ -1,4 +1,4 @@
-"""Check: every request gets a proper HTTP answer: no failure, no silence, no broken framing."""
+"""The `total` check: every request gets a well-formed HTTP response that is not a server error."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from fuzzfarm.targets.path.vitals import KilledError
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 REFUSALS: Final = frozenset({501, 505})
-"""Server errors that say what the client did: a method or a version that nobody knows."""
+"""The 5xx statuses that reject the request, for an unknown method or HTTP version."""
 _PROPER = re.compile(rb"/[\x21-\x7e]*")
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation, or the exception that the server failed with."""
+    """Raise Violation, or the exception with which the server failed."""
     request = server.parse(data)
-    # What CONNECT asks for is no path.
+    # The target of CONNECT is not a path.
     proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
     with server.vitals.execution():
         try:
             answer = server.ask(request)
         except KilledError as killed:
-            # Even a malformed request must not do that. The next execution ends the job.
+            # Even a malformed request must not kill the server. The next execution ends the job.
             answer, proper = killed.answer, True
         _judge(answer, proper=proper)
 
@@ -34,7 +34,7 @@ def _judge(answer: Answer, *, proper: bool) -> None:
         if answer.error is not None:
             raise answer.error
         raise Violation(f"total: fails with status {answer.status}")
-    # Silence may be a refusal, but not when an error of the language is behind it.
+    # A missing response may be a rejection, unless a built-in exception caused it.
     failed = proper or type(answer.error).__module__ == "builtins"
     if not answer.status and answer.error is not None and failed:
         raise answer.error

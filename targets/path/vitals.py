@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit import remarks
 
 TIMED_OUT: Final = "no end within the time"
 CLOSED: Final = "the connection is closed without an answer"
-"""Problems of an answer. They are part of crash IDs."""
+"""Problems of a response. These texts are part of crash IDs."""
 SILENT: Final = "the server did not respond within 5 s: see whether it hangs, and restart it"
 HANGS_UP: Final = (
     "the server closed the connection without a response: see its log, "
@@ -28,7 +28,7 @@ REJECTS: Final = (
 )
 UNAVAILABLE: Final = (502, 503, 504)
 STREAK: Final = 20
-"""Responses in a row that mean that a server rejects or fails everything. Fewer are normal."""
+"""The number of error responses in a row that shows that a server rejects or fails everything."""
 
 
 class KilledError(ServerGoneError):
@@ -53,7 +53,7 @@ class Vitals:
 
     @property
     def timed_out(self) -> bool:
-        """Whether the first request of this execution waited in vain."""
+        """Whether the first request of this execution timed out."""
         return self._first is not None and self._first.problem == TIMED_OUT
 
     @contextlib.contextmanager

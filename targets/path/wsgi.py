@@ -1,4 +1,4 @@
-"""Asks a WSGI application as a usual server would: what that refuses never reaches it."""
+"""Calls a WSGI application as a typical server would, and rejects the requests that it rejects."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ _ABSOLUTE = re.compile(rb"https?://[^/?#]*(.*)", re.DOTALL | re.IGNORECASE)
 
 
 def asker(app: App, log: Log) -> Callable[[Request], Answer]:
-    """A function that gives the application's answer to a request."""
+    """Return a function that sends a request to the application and returns the response."""
     return lambda request: _ask(app, log, request)
 
 
 def environ_of(request: Request) -> dict[str, Any] | None:
-    """The environment of a request; None: the server refuses it."""
+    """Return the WSGI environment of a request, or None if a server would reject it."""
     target = request.target
     absolute = _ABSOLUTE.fullmatch(target)
     if not _TARGET.fullmatch(target) or not (target.startswith(b"/") or absolute is not None):
@@ -86,7 +86,8 @@ def _ask(app: App, log: Log, request: Request) -> Answer:
             close = getattr(parts, "close", None)
             if close is not None:
                 close()
-    except Exception as error:  # a server answers 500 for whatever escapes; `total` raises it
+    # A server returns 500 for any uncaught exception; `total` raises it again.
+    except Exception as error:
         return Answer(500, error=error)
     if not started:
         return NOTHING

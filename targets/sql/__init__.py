@@ -1,4 +1,4 @@
-"""SQL: a normalizer that makes digests, and parsers and formatters of every dialect."""
+"""SQL normalizers, parsers and formatters in many dialects."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Inputs, Subject, Target
 GRAMMAR: Final = "fuzzfarm.targets.sql.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.grammar:BRIEF"
 DIGESTS: Final = ("reference", "proxy")
-"""Subjects that make digests."""
+"""The subjects that compute digests, which are statements with their literals removed."""
 DIALECTS: Final = Inputs(
     name="dialects",
     grammar="fuzzfarm.targets.sql.sqlglot_inputs:GRAMMAR",
@@ -40,7 +40,8 @@ TARGET = Target(
         "reference": Subject(
             adapter="fuzzfarm.targets.sql.subjects:reference",
             summary="the farm's own normalizer, on sqlparse's lexer",
-            # Not the lexer: it takes the same branches for every rule, and would hide slopes.
+            # The lexer is not instrumented. It takes the same branches for every rule, and its
+            # overhead would hide superlinear growth.
             instrument=("fuzzfarm.targets.sql.reference",),
             requires=("sqlparse>=0.4.4",),
         ),
@@ -60,8 +61,8 @@ TARGET = Target(
             adapter="fuzzfarm.targets.sql.sqlglot_parse:sqlglot_parse",
             summary="sqlglot: every dialect parsed, written and parsed again, and into another",
             package="sqlglot",
-            # Nothing is instrumented: the grammars know more of what to write than coverage does,
-            # and dozens of modules are slow to instrument and slow to run then.
+            # Nothing is instrumented. The grammars guide generation better than coverage does, and
+            # dozens of modules are slow to instrument and then slow to run.
             requires=("sqlglot>=10",),
             inputs=DIALECTS,
         ),
@@ -115,8 +116,8 @@ TARGET = Target(
             dictionary=None,
             max_size_bytes=16 * 1024,
             timeout_s=10.0,
-            # More than the other subjects of sqlglot together, which discover features and so have
-            # three times the time for their weight.
+            # This exceeds the other sqlglot subjects together. Those discover features, so they get
+            # three times as much time for their weight.
             weight=36.0,
         ),
         "bounds": Fuzz(

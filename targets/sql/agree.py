@@ -1,4 +1,4 @@
-"""Check: a parser sees in a statement of standard SQL the kind and the tables that are in it."""
+"""The `agree` check: a parser finds the right type and tables of a standard SQL statement."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Compare with what the grammar says, where both claim to know the statement."""
+    """Compare the subject with the grammar's derivation, if both support the statement."""
     text, _ = read(data)
     if subject.facts is None:
         return

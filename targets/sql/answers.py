@@ -1,7 +1,7 @@
-"""What sql-metadata should answer: read off a statement's derivation in a grammar made for it.
+"""Derives the expected results of sql-metadata from a statement's derivation in a special grammar.
 
-The grammar has only what its documents are clear about, and what names mean is told by the rules
-that they belong to. So nothing here parses SQL a second time.
+The grammar covers only what sql-metadata documents clearly. The rule that produced a name
+determines its meaning, so no second SQL parser is needed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _SECTIONS: Final[Mapping[str, str]] = {
     **{"where": "where", "group": "group_by", "having": "having", "order": "order_by"},
     **{"assignment": "update", "insert": "insert"},
 }
-"""Rules → the section that sql-metadata counts their columns to."""
+"""Maps grammar rules to the `columns_dict` section in which sql-metadata lists their columns."""
 _PLAIN: Final = re.compile(r"[a-z]\d", re.I)
 _QUOTES: Final = '`"'
 
@@ -58,7 +58,7 @@ _LEXIS: Final = {
 
 @functools.cache
 def grammar() -> Productions:
-    """The grammar of statements that have certain answers."""
+    """Return the grammar of statements whose metadata is unambiguous."""
     file = importlib.resources.files("fuzzfarm.targets.sql") / "grammars" / "answers.grammar"
     return read((file.read_text(encoding="utf-8"),), _LEXIS)
 
@@ -70,20 +70,20 @@ def _alternatives() -> tuple[Node, ...]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answers:
-    """A statement's answers by attribute, and where its names are from."""
+    """The expected attribute values of a statement, and the role of each name."""
 
     kind: str
     values: Mapping[str, Any]
     roles: Mapping[str, str]
-    """Names → the innermost rules that have them."""
+    """Maps each name to the innermost rule that contains it, and to its section."""
 
 
 class UnclearError(Exception):
-    """The statement means nothing, or not one thing only."""
+    """The statement is meaningless or ambiguous."""
 
 
 def write(draw: Draw, budget: int) -> str:
-    """A statement whose qualified names are those of its own tables."""
+    """Generate a statement whose column qualifiers refer to its own tables."""
     through = draw.choice(_alternatives()) if draw.chance(0.5) else None
     text = grammar().write(draw, budget=budget, through=through)
     if "`" in text:
@@ -104,10 +104,10 @@ def write(draw: Draw, budget: int) -> str:
 
 
 def answers(text: str) -> Answers | None:
-    """The answers for a statement of the grammar that means one thing; None of another."""
+    """Return the expected results, or None if the text is outside the grammar or ambiguous."""
     match = grammar().match(text)
     if match is None or ("`" in text and '"' in text):
-        return None  # where names stand in backticks, double quotes make texts
+        return None  # in dialects that quote names with backticks, double quotes delimit strings
     try:
         return _Reader(match, text).answers()
     except UnclearError:
@@ -115,7 +115,7 @@ def answers(text: str) -> Answers | None:
 
 
 def _scopes(match: Match) -> Iterator[tuple[Match, list[Match]]]:
-    """Every SELECT, or the whole statement, with the parts that are in it and in no inner one."""
+    """Yield every SELECT and the whole statement, each with the parts that no inner SELECT owns."""
     own: list[Match] = []
     waiting = list(match.parts)
     while waiting:
@@ -129,16 +129,16 @@ def _scopes(match: Match) -> Iterator[tuple[Match, list[Match]]]:
 
 
 class _Scope:
-    """One SELECT: its tables, and the names that may stand before a column."""
+    """One SELECT, with its tables and the names that may qualify a column."""
 
     def __init__(self, match: Match, own: list[Match], text: str) -> None:
         self.match = match
         self.own = own
         self.clear = True
-        """Whether no two tables have one alias."""
+        """Whether each alias refers to only one table."""
         self.aliases: dict[str, str] = {}
         self.owners: dict[str, str] = {}
-        """What a name before a column stands for; empty: it vanishes, being no table's."""
+        """Maps a qualifier to its table, or to "" if it names no table and is therefore dropped."""
         aliased: set[int] = set()
         for part in own:
             if part.rule == "aliased":
@@ -163,7 +163,7 @@ class _Reader:
         self._rules = [part.rule for part in match.walk()]
 
     def answers(self) -> Answers:
-        """See the function of this name."""
+        """Return the expected results, or raise UnclearError."""
         kind = self._kind()
         if not all(scope.clear for scope in self._scopes):
             raise UnclearError
@@ -199,7 +199,7 @@ class _Reader:
         return words[0]
 
     def _columns(self, within: Match) -> list[str]:
-        """Columns in a part, each as it is known to the database, in order, each once."""
+        """Return the distinct columns of a part in order, with table aliases resolved."""
         found: dict[int, str] = {}
         for scope in self._scopes:
             qualified: set[int] = set()
@@ -221,7 +221,7 @@ class _Reader:
         return list(dict.fromkeys(name for _, name in sorted(inside.items())))
 
     def _require_made(self, scope: _Scope, owner: str, name: str) -> None:
-        """Unclear where a part of WITH, or a query in FROM, makes no such column."""
+        """Raise UnclearError if the CTE or derived table `owner` has no column `name`."""
         if scope.owners[owner]:
             return
         makers = [
@@ -238,15 +238,17 @@ class _Reader:
             raise UnclearError
 
     def _all_columns(self) -> set[str] | None:
-        """None where it is not documented which count."""
+        """Return all columns, or None if the documentation does not define which columns count."""
         defined = {_name(p.parts[0], self._text) for p in self._all("definition")}
         if any(name not in defined for key in self._all("key") for name in self._columns(key)):
             raise UnclearError
         return None if "conflict" in self._rules else set(self._columns(self._match))
 
     def _column_aliases(self) -> dict[str, Any] | None:
-        """None where one is of no column, or of one that WITH or FROM makes: how such count is
-        not documented."""
+        """Return the columns of each alias, or None if the result is undocumented.
+
+        That is the case if an alias has no column, or if a CTE or derived table is involved.
+        """
         found: dict[str, Any] = {}
         for item in self._all("item"):
             alias = next((part for part in item.parts if part.rule == "column_alias"), None)
@@ -273,13 +275,14 @@ class _Reader:
         if len(self._scopes) > 2 or "conflict" in self._rules:
             return None
         if any(not self._columns(item) for item in self._all("item")):
-            return None  # what an alias of no column counts as is not documented
+            return None  # the section of an alias without a column is undocumented
         for part in self._match.walk():
             section = _SECTIONS.get(part.rule)
             if section is None:
                 continue
             if part.rule == "insert" and "inner" in self._rules:
-                return None  # its own columns are not told from those of the query here
+                # This code cannot separate the INSERT's columns from those of its query.
+                return None
             columns = self._columns(part)
             if columns:
                 found.setdefault(section, set()).update(columns)
@@ -290,7 +293,7 @@ class _Reader:
         if len(limits) != 1 or "set_operator" in self._rules:
             return None
         numbers = [int(number) for number in re.findall(r"\d+", self._part(limits[0]))]
-        if limits[0].parts:  # what is skipped comes first
+        if limits[0].parts:  # the offset comes first
             numbers.reverse()
         return (numbers[0], numbers[1] if len(numbers) > 1 else 0)
 
@@ -304,7 +307,7 @@ class _Reader:
         return self._text[part.start : part.end]
 
     def _roles(self) -> dict[str, str]:
-        """For each name what it is, and in which section."""
+        """Return the rule and the section of each name."""
         found: dict[str, str] = {}
 
         def visit(part: Match, section: str) -> None:
@@ -320,7 +323,7 @@ class _Reader:
 
 
 def _name(part: Match, text: str) -> str:
-    """The name without what quotes it, and without blanks and comments around its dots."""
+    """Return a name without quotes, and without whitespace and comments around its dots."""
     bare = BLANK.sub("", text[part.start : part.end])
     return "".join(char for char in bare if char not in _QUOTES)
 
@@ -331,7 +334,7 @@ def _owned(part: Match, text: str) -> tuple[str, str]:
 
 
 def _value(text: str) -> Any:
-    """A literal's value; None: how NULL is told is not documented."""
+    """Return the value of a literal, or None for NULL, whose representation is undocumented."""
     if text.startswith("'"):
         return text[1:-1].replace("''", "'")
     if text.upper() == "NULL":

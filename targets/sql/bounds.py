@@ -1,4 +1,4 @@
-"""Check: a digest is never longer than its text, but for a constant."""
+"""The `bounds` check: a digest exceeds the length of its statement by at most a constant."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 SLACK: Final = 16
 REPEATED_CHARACTERS: Final = 1024
-"""Growth by a little for each list or text shows when there are many of them."""
+"""The size to which a text is repeated, so that small growth per list or string adds up."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when the digest of the text, or of many copies of it, is longer than allowed."""
+    """Raise Violation if the digest of the text, or of many copies of it, is too long."""
     text, _ = read(data)
     line = f"{text}\n"
     copies = line * (REPEATED_CHARACTERS // len(line))

@@ -1,4 +1,4 @@
-"""SQL dialects: what each vendor documents, as a grammar, and how its tokens look."""
+"""The SQL dialects, each with a grammar of its vendor's documented syntax and its token forms."""
 
 from __future__ import annotations
 
@@ -46,10 +46,10 @@ FILES: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "spark2": STANDARD,
     }
 )
-"""The grammar files of a dialect, each adding to those before it."""
+"""The grammar files of each dialect. Each file extends the files before it."""
 
 DIALECTS: Final = tuple(FILES)
-"""Names as sqlglot has them. An input names one by its number: add at the end only."""
+"""sqlglot's names of the dialects. Inputs select one by index, so only append to this list."""
 
 BACKSLASHES: Final = frozenset(
     (
@@ -57,13 +57,13 @@ BACKSLASHES: Final = frozenset(
         *("spark2", "doris", "starrocks", "singlestore"),
     )
 )
-"""Dialects in which a backslash escapes within a string.
+"""The dialects in which a backslash is an escape character in strings.
 
-Drill is none of them: its parser is Calcite's, where a backslash is a letter and a quote is
-doubled. sqlglot reads it so by now; up to 30.9 it was wrong.
+Drill is not among them. It uses Calcite's parser, in which a backslash is an ordinary character and
+a quote is doubled. sqlglot got this wrong up to release 30.9.
 """
 BACKTICKS: Final = (BACKSLASHES | {"drill"}) - {"snowflake", "clickhouse"}
-"""Dialects whose quoted names stand in backticks; elsewhere double quotes do."""
+"""The dialects that quote names with backticks. The others use double quotes."""
 PLACEHOLDERS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     {
         "postgres": ("$1", "$2"),
@@ -82,7 +82,7 @@ PLACEHOLDERS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
 
 
 def _names(*samples: str) -> Lexical:
-    """A class of exactly these words."""
+    """Return a token class that matches exactly these samples."""
     words = "|".join(sorted(map(re.escape, samples), key=len, reverse=True))
     last = r"(?![A-Za-z0-9_])" if samples[0][-1].isalnum() else ""
     return Lexical(re.compile(f"(?:{words}){last}", re.I), samples)
@@ -133,7 +133,7 @@ def _lexis(name: str) -> Mapping[str, Lexical]:
 
 @functools.cache
 def grammar(name: str) -> Productions:
-    """What the vendor of this dialect documents; ready after some ten milliseconds."""
+    """Return the grammar of the dialect's documented syntax. Loading takes tens of milliseconds."""
     folder = importlib.resources.files("fuzzfarm.targets.sql") / "grammars"
     texts = tuple((folder / f"{file}.grammar").read_text(encoding="utf-8") for file in FILES[name])
     return read(texts, _lexis(name))

@@ -1,8 +1,8 @@
-"""The normalizer of the reference MySQL proxy: one compiled expression, fast enough for a proxy.
+"""The normalizer of the reference MySQL proxy, which is one regular expression for speed.
 
-Each match is a run of tokens that stay as they are, and then one thing that does not: a literal, a
-gap other than a single blank, or a list behind IN or VALUES. Nothing gives back what it took, so
-time is linear in the length.
+Each match is a run of unchanged tokens followed by one thing to replace: a literal, whitespace or
+comments other than a single space, or a list after IN or VALUES. The expression never backtracks,
+so it runs in linear time.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _KEPT: Final = rf"""(?>(?:
 
 
 def _literal(tag: str) -> str:
-    """The expression for a literal; `tag` names its group for a text between dollars."""
+    """Return the pattern of a literal. `tag` names the group for the tag of a dollar quote."""
     return rf"""(?>
         [0-9][0-9.]*+(?:[Ee][+-][0-9]|)[\w.]*+
       | '[^'\\]*+(?:(?:''|\\.?)[^'\\]*+)*+'?
@@ -39,8 +39,10 @@ def _literal(tag: str) -> str:
 
 
 def _open_list(tag: str) -> str:
-    """The expression for a list of constants up to its closing bracket, or the end of the text:
-    statements are cut where they are logged."""
+    """Return the pattern of a list of constants, up to its closing parenthesis.
+
+    The end of the text also ends a list, because logs truncate statements.
+    """
     signs = rf"(?>\ ?(?=[\w'])|(?:{_GAP}|[+-])*+)"
     constant = rf"(?:{_literal(tag)}|(?ai:null|true|false|default)(?![\w$]))"
     end = rf"(?>(?=[,)])|{_GAP}*+)(?:,(?!\))|(?=\))|\Z)"
@@ -65,7 +67,7 @@ _PIECE: Final = re.compile(
 
 
 def digest(text: str) -> str:
-    """`text` without its literals; at most as long, and its own digest."""
+    """Return `text` without its literals. The result is never longer and is its own digest."""
     return _PIECE.sub(_shown, text).lstrip(" ")
 
 

@@ -1,4 +1,4 @@
-"""Kind and tables of a statement, read off its derivation in the grammar of standard SQL."""
+"""Derives a statement's type and tables from its derivation in the standard SQL grammar."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from fuzzfarm.targets.sql.productions import Match
 
 
 def facts(text: str) -> Facts | None:
-    """What the statement is and which tables it names, without those that WITH makes.
+    """Return the type of the statement and the tables that it names, excluding CTEs.
 
-    None for what is not standard SQL, and where a name is neither a table nor a part of WITH.
+    Return None if the text is not standard SQL or refers to an undefined CTE.
     """
     match = grammar("").match(text)
     if match is None:
@@ -25,7 +25,7 @@ def facts(text: str) -> Facts | None:
         return None
     tables = {_text(part, text) for part in match.walk() if part.rule == "name"}
     if any('"' in table for table in tables):
-        return None  # how quoted names are told is each parser's own business
+        return None  # each parser may report quoted names in its own way
     kind = text[match.start :].lstrip("(").split()[0].lower()
     return Facts("select" if kind == "with" else kind, frozenset(tables))
 

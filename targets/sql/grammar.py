@@ -1,7 +1,7 @@
-"""Makes and changes inputs: SQL of any dialect, broken SQL, and much of the same, with choices.
+"""Generates and mutates inputs: SQL of any dialect, invalid SQL and repetitive text.
 
-`build` draws an input; `mutate` changes one by its tokens; `strategy` gives Hypothesis the inputs
-of `build`; `tokens` cuts an input for a minimizer.
+`build` generates an input with its option bytes, `mutate` changes an input token by token, and
+`tokens` splits an input for the minimizer.
 """
 
 from __future__ import annotations
@@ -23,14 +23,17 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_TOKENS: Final = 400
-"""Tokens that one mutation looks at; what follows is kept as it is."""
+"""The number of tokens that one mutation considers. The rest of the input stays unchanged."""
 BRIEF_BYTES: Final = 300
-"""Longer inputs of a check that repeats parts of them are replaced by new ones."""
+"""The `linear` check replaces inputs longer than this with new inputs."""
 LONG_BYTES: Final = 1500
-"""Longer inputs are slow to check: every second mutation of one starts from its beginning only."""
+"""Longer inputs are slow to check, so every second mutation truncates them first."""
 DEEP: Final = (130, 200)
-"""Levels of nesting that are too many for what recurses and has little room (see `room`), and yet
-few enough for what takes the third power of them."""
+"""The range of nesting depths to generate.
+
+These depths exceed the lowered recursion limit (see `room`), but are still affordable for code that
+takes cubic time.
+"""
 _WILD: Final = re.compile(r"[:%?]|\b(?:DECLARE|DELIMITER|GO|END)\Z|--\Z|\*/\Z|-- a\Z")
 T = TypeVar("T")
 _SOUP: Final = (
@@ -63,7 +66,7 @@ Tokens = list[str]
 
 
 class _Tame:
-    """Draws as another does, but of texts only those that every dialect reads alike."""
+    """A `Draw` that chooses only strings that every dialect tokenizes in the same way."""
 
     __slots__ = ("_draw", "binary", "chance", "integer")
 
@@ -74,7 +77,7 @@ class _Tame:
         self.binary = draw.binary
 
     def choice(self, items: Sequence[T]) -> T:
-        """One of those of `items` that are tame, if any are."""
+        """Choose among the dialect-neutral items, or among all items if there are none."""
         if items and isinstance(items[0], str):
             items = [item for item in items if _is_tame(str(item))] or items
         return self._draw.choice(items)
@@ -82,12 +85,12 @@ class _Tame:
 
 @functools.lru_cache(maxsize=4096)
 def _is_tame(text: str) -> bool:
-    """Whether a fragment is; a longer one was made of such already."""
+    """Return whether a fragment is dialect-neutral. Long ones consist of neutral fragments."""
     return len(text) > 80 or (text.isascii() and not _WILD.search(text) and is_plain(text))
 
 
 def build(draw: Draw) -> bytes:
-    """One input: a script, a fragment, a soup of tokens, or something repeated or nested."""
+    """Generate a script, a fragment, random tokens, or a repeated or nested construct."""
     if draw.chance(0.2):
         number = groupings.OPERATION if draw.chance(0.7) else draw.integer(0, 255)
         return write(groupings.write(draw), bytes((number,)) + draw.binary(0, 8))
@@ -101,8 +104,10 @@ def build(draw: Draw) -> bytes:
 
 
 def build_brief(draw: Draw) -> bytes:
-    """An input for a check that repeats a part of it: the part once, in what may stand around it,
-    and choices that say where it is (see `linear`)."""
+    """Generate an input for `linear`: one copy of a repeatable part within a context.
+
+    The option bytes give the position of that part.
+    """
     if draw.chance(0.35):
         head, tail = draw.choice(phrases.OPENINGS), draw.choice(("", "", "", "a", *_TAILS))
         left, right = draw.choice(phrases.RUNS), ""
@@ -116,14 +121,14 @@ def build_brief(draw: Draw) -> bytes:
 
 
 def mutate_brief(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """As `mutate`, for a check that itself repeats parts of its input."""
+    """Mutate like `mutate`, but keep inputs short, because `linear` repeats parts of them."""
     if len(data) > BRIEF_BYTES or random.random() < 0.5:
         return build_brief(drawing.from_random(random))[:max_size]
     return mutate(data, max_size, random)
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes. It depends only on the arguments."""
     draw = drawing.from_random(random)
     if not data or draw.chance(0.25):
         return build(draw)[:max_size]
@@ -143,7 +148,7 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Pieces that a minimizer removes whole; they join to `data`."""
+    """Split `data` into pieces that the minimizer can remove whole."""
     body, choices = divide(data)
     tail = data[len(body) :]
     text = body.decode("utf-8", "surrogateescape")
@@ -159,7 +164,7 @@ def _joined(body: bytes, choices: bytes, max_size: int) -> bytes:
 
 
 def _other_choices(choices: bytes, draw: Draw) -> bytes:
-    """Other choices, or one of them changed."""
+    """Return new option bytes, or the old ones truncated or with one byte changed."""
     if not choices or draw.chance(0.4):
         return draw.binary(0, 8)
     at = draw.integer(0, len(choices) - 1)
@@ -170,7 +175,7 @@ def _other_choices(choices: bytes, draw: Draw) -> bytes:
 
 
 def _token(draw: Draw) -> str:
-    """One token of any kind, or a word of the subject's own code."""
+    """Generate a token of any kind, or a word from the subject's source code."""
     if draw.chance(0.15):
         words = vocabulary.words()
         if words:
@@ -179,7 +184,7 @@ def _token(draw: Draw) -> str:
 
 
 def _soup(draw: Draw) -> str:
-    """Tokens without any order, mostly with blanks between them."""
+    """Generate random tokens, mostly separated by spaces."""
     count = draw.integer(1, 12) if draw.chance(0.8) else draw.integer(1, 80)
     blank = 0.9 if draw.chance(0.8) else 0.4
     parts: Tokens = []
@@ -190,7 +195,7 @@ def _soup(draw: Draw) -> str:
 
 
 def _spiced(draw: Draw) -> str:
-    """A statement with tokens of a soup in it."""
+    """Generate a script with random tokens inserted."""
     parts = [piece.text for piece in scan(script(draw))]
     for _ in range(draw.integer(1, 4)):
         parts.insert(draw.integer(0, len(parts)), f" {_token(draw)} ")
@@ -198,12 +203,12 @@ def _spiced(draw: Draw) -> str:
 
 
 def _operation(draw: Draw) -> bytes:
-    """The choice of an operation: often the first, which is the one that does most."""
+    """Generate the byte that selects an operation. The first operation does most and is favored."""
     return b"\0" if draw.chance(0.25) else draw.binary(1, 1)
 
 
 def _times(draw: Draw) -> int:
-    """A number of repetitions: few, seldom as many as make an input long."""
+    """Return a repeat count, which is usually small and rarely makes the input long."""
     if draw.chance(0.002):
         return 12_000
     most = 6 if draw.chance(0.93) else 12
@@ -211,7 +216,7 @@ def _times(draw: Draw) -> int:
 
 
 def _frame(draw: Draw) -> tuple[str, str]:
-    """What may stand around a part that is repeated; what closes it is missing at times."""
+    """Generate the text before and after a repeated part. The closing text is sometimes missing."""
     opening, closing = draw.choice(phrases.FRAMES)
     if not draw.chance(0.6):
         closing = draw.choice(("", "", *_TAILS))
@@ -219,33 +224,33 @@ def _frame(draw: Draw) -> tuple[str, str]:
 
 
 def _piece(draw: Draw) -> str:
-    """What is worth repeating."""
+    """Generate a fragment to repeat."""
     if draw.chance(0.25):
         return draw.choice((_token, expression))(draw)
     return draw.choice(phrases.REPEATS if draw.chance(0.5) else phrases.CHARACTERS)
 
 
 def _few(draw: Draw) -> tuple[str, str]:
-    """A part to repeat, of a few pieces, and nothing that closes it."""
+    """Generate a few fragments to repeat, and an empty closing text."""
     count = 1 if draw.chance(0.6) else draw.integer(2, 3)
     return "".join(_piece(draw) for _ in range(count)) or "a", ""
 
 
 def _bracket(draw: Draw) -> tuple[str, str]:
-    """What opens and what closes."""
+    """Generate an opening bracket or block and, usually, the text that closes it."""
     opening, closing = draw.choice(phrases.NESTS)
     return opening, closing if draw.chance(0.8) else ""
 
 
 def _repeated(draw: Draw) -> str:
-    """A piece many times, in a frame."""
+    """Generate a fragment that is repeated many times within a context."""
     piece, _ = _few(draw)
     head, tail = _frame(draw)
     return head + piece * min(_times(draw), 1 + 16_000 // len(piece)) + tail
 
 
 def _nested(draw: Draw) -> str:
-    """Something inside many brackets, or blocks, of one or several kinds."""
+    """Generate an expression nested in many brackets or blocks of one or several kinds."""
     depth = draw.integer(*DEEP) if draw.chance(0.4) else min(_times(draw), 300)
     kinds = [draw.choice(phrases.NESTS) for _ in range(1 if draw.chance(0.7) else 3)]
     levels = [kinds[level % len(kinds)] for level in range(depth)]
@@ -257,7 +262,7 @@ def _nested(draw: Draw) -> str:
 
 
 def _run(draw: Draw) -> str:
-    """What is opened, and then the same again and again, which may escape what would close it."""
+    """Generate an opening delimiter and a long run, which may escape the closing delimiter."""
     times = draw.integer(2, 9) if draw.chance(0.3) else draw.integer(10, 70)
     tail = draw.choice(("", "", "a", *_TAILS))
     return draw.choice(phrases.OPENINGS) + draw.choice(phrases.RUNS) * times + tail
@@ -293,7 +298,7 @@ def _remove(tokens: Tokens, draw: Draw) -> None:
 
 
 def _cut(tokens: Tokens, draw: Draw) -> None:
-    """Only the beginning, or only the end."""
+    """Keep only the beginning or only the end of the tokens."""
     at = _at(tokens, draw)
     if draw.chance(0.5):
         del tokens[at:]
@@ -324,7 +329,7 @@ def _repeat(tokens: Tokens, draw: Draw) -> None:
 
 
 def _nest(tokens: Tokens, draw: Draw) -> None:
-    """Put a span inside brackets or a block."""
+    """Wrap a range of tokens in brackets or a block."""
     start, end = _span(tokens, draw, 12)
     opening, closing = draw.choice(phrases.NESTS)
     times = 1 if draw.chance(0.8) else min(_times(draw), 300)
@@ -333,7 +338,7 @@ def _nest(tokens: Tokens, draw: Draw) -> None:
 
 
 def _reblank(tokens: Tokens, draw: Draw) -> None:
-    """Other blanks or comments, or none, where there are blanks."""
+    """Replace some whitespace with other whitespace, a comment or nothing."""
     for at, token in enumerate(tokens):
         if token.isspace() and draw.chance(0.3):
             tokens[at] = draw.choice(phrases.COMMENTS if draw.chance(0.4) else phrases.BLANKS)
@@ -346,7 +351,7 @@ def _recase(tokens: Tokens, draw: Draw) -> None:
 
 
 def _recharacter(tokens: Tokens, draw: Draw) -> None:
-    """Insert, overwrite or remove within one token."""
+    """Insert, overwrite or remove a character in one token."""
     if not tokens:
         return
     at = _at(tokens, draw)
@@ -364,4 +369,4 @@ _MUTATIONS: Final[tuple[Callable[[Tokens, Draw], None], ...]] = (
 
 GRAMMAR: Final = Grammar(build, tokens=tokens, change=mutate)
 BRIEF: Final = Grammar(build_brief, tokens=tokens, change=mutate_brief)
-"""Inputs of a check that itself repeats parts of them."""
+"""The grammar of short inputs for the `linear` check."""

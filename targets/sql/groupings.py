@@ -1,4 +1,4 @@
-"""Statements of which it is certain how their tokens belong together, for `sqlparse_groups`."""
+"""Generates statements whose token groups are unambiguous, for `sqlparse_groups`."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from fuzzfarm.targets.sql.productions import Lexical, Match, Node, Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 OPERATION: Final = 5
-"""Number of the operation of sqlparse that knows their groups."""
+"""The index of sqlparse's `groups` operation."""
 BLANKS: Final = (" ", "\n", "  ", "\t", "\n    ")
 
 
 def alternatives(grammar: Productions) -> tuple[Node, ...]:
-    """What a statement of the grammar can have or not."""
+    """Return every alternative and optional part that a statement of the grammar can contain."""
     found: list[Node] = []
     waiting = [grammar.rules["statement"]]
     for node in waiting:
@@ -30,7 +30,7 @@ def alternatives(grammar: Productions) -> tuple[Node, ...]:
 
 @functools.lru_cache(maxsize=8)
 def match(text: str) -> Match | None:
-    """How a text is one of these statements."""
+    """Return the derivation of `text`, or None if it is not one of these statements."""
     return grammar().match(text)
 
 
@@ -47,7 +47,7 @@ _LEXIS: Final = {
 
 @functools.cache
 def grammar() -> Productions:
-    """The grammar of statements whose groups are certain."""
+    """Return the grammar of statements whose groups are unambiguous."""
     file = importlib.resources.files("fuzzfarm.targets.sql") / "grammars" / "groups.grammar"
     return read((file.read_text(encoding="utf-8"),), _LEXIS)
 
@@ -58,7 +58,7 @@ def _alternatives() -> tuple[Node, ...]:
 
 
 def write(draw: Draw) -> str:
-    """One of these statements, short as they are slow to group; each alternative as often."""
+    """Generate a statement, favoring all alternatives equally. It is short, as grouping is slow."""
     through = draw.choice(_alternatives()) if draw.chance(0.7) else None
     text = grammar().write(draw, budget=draw.choice((2, 2, 4, 8)), through=through)
     return text if draw.chance(0.8) else text.replace(" ", draw.choice(BLANKS))

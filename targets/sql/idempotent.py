@@ -1,4 +1,4 @@
-"""Check: a digest is its own digest, so that what was grouped once stays in its group."""
+"""The `idempotent` check: normalizing a digest does not change it, so its group stays the same."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when normalizing twice is not normalizing once."""
+    """Raise Violation if normalizing twice differs from normalizing once."""
     text, _ = read(data)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:

@@ -1,4 +1,4 @@
-"""What a subject of this target offers, and how an input says what to do with its text."""
+"""The interface of this target's subjects, and the input format: SQL text and option bytes."""
 
 from __future__ import annotations
 
@@ -10,55 +10,58 @@ from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 SEPARATOR: Final = b"\0"
 MAX_CHOICES: Final = 16
-"""Choices stand behind the first separator among the last bytes; before those, NUL is text."""
+"""The maximum number of option bytes. They follow a NUL; an earlier NUL is part of the text."""
 
 
 class Choices(FromBytes):
-    """Options of one execution, read from the bytes behind an input's text, one byte each.
+    """The options of one execution, read from the bytes after an input's text, one byte each.
 
-    When the bytes run out, every choice is the first one, so that plain SQL is an input with
-    default options, and removing bytes makes an input simpler.
+    When the bytes run out, every choice is the first alternative. Plain SQL is therefore an input
+    with default options, and removing bytes makes an input simpler.
     """
 
     __slots__ = ()
 
-    def width(self, span: int) -> int:  # noqa: ARG002 - a byte, whatever it decides
-        """Number of bytes of a choice: 1."""
+    def width(self, span: int) -> int:  # noqa: ARG002 - every choice takes one byte
+        """Return 1, the number of bytes per choice."""
         return 1
 
     def flag(self) -> bool:
-        """Yes or no: no by default."""
+        """Read a Boolean option, which is False by default."""
         return self.integer(0, 1) == 1
 
     def rest(self) -> bytes:
-        """The bytes of the choices not made yet."""
+        """Return the option bytes that have not been read yet."""
         return self.data[self.at :]
 
 
 Operation = Callable[[str, Choices], object]
-"""Does one thing with a text. Documented errors are an outcome, told by returning; whatever else
-it raises is a crash. It raises Violation for what its own subject promises of this operation. A
-result that is a text is one made from all of the input: never blank for a statement."""
+"""A function that applies one operation of a subject to a text.
+
+It returns normally after a documented error, and any other exception is a crash. It raises
+Violation if the subject breaks a property of this operation. A string result represents the whole
+input, so it must not be empty for a statement.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Knowing:
-    """An operation that has an answer of its own to compare with, and of which texts."""
+    """An operation with its own oracle, and a test for the texts to which that oracle applies."""
 
     operation: Operation
     knows: Callable[[str], bool]
 
     def __call__(self, text: str, choices: Choices) -> object:
-        """Do it."""
+        """Run the operation."""
         return self.operation(text, choices)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Facts:
-    """What two parsers can be asked of a statement: names as written, folded to lower case."""
+    """The properties of a statement that two parsers must agree on. Names are in lower case."""
 
     kind: str
-    """`select`, `insert`, `update`, `delete`, `create`, `drop`, `alter`, …"""
+    """The statement type, such as `select`, `insert`, `update`, `delete` or `create`."""
     tables: frozenset[str]
 
 
@@ -68,21 +71,22 @@ class Implementation:
 
     name: str
     operations: Mapping[str, Operation]
-    """By name, the most important first: inputs without choices run that one."""
+    """The operations by name. An input without option bytes runs the first."""
     digest: Callable[[str], str | None] | None = None
-    """The statement without its literals; None: refused with a documented error."""
+    """Returns the statement without its literals, or None after a documented error."""
     folds: bool = False
-    """The digest is the same for any number of constants behind IN, and of rows behind VALUES."""
+    """Whether the digest ignores the number of constants after IN and of rows after VALUES."""
     facts: Callable[[str], Facts | None] | None = None
-    """Kind and tables of a statement; None where it claims no support for it."""
+    """Returns a statement's type and tables, or None if the subject does not support it."""
     modules: tuple[str, ...] = ()
-    """Whose work counts as its own."""
+    """The modules whose code belongs to the subject."""
 
     def chosen(self, text: str, choices: Choices) -> str:
-        """The name of the operation that the choices say.
+        """Return the name of the operation that the next option byte selects.
 
-        Small numbers are places in `operations`. Every second of the others is an operation that
-        knows the text, if any does: most executions are to be compared with something.
+        A small number is an index into `operations`. A larger odd number selects an operation whose
+        oracle applies to the text, if there is one, so that most executions are compared with an
+        expected result.
         """
         names = tuple(self.operations)
         number = choices.integer(0, 255)
@@ -98,17 +102,17 @@ class Implementation:
 
 
 def divide(data: bytes) -> tuple[bytes, bytes]:
-    """The bytes of an input's text, and those of its choices."""
+    """Split an input into the bytes of its text and its option bytes."""
     at = data.find(SEPARATOR, max(0, len(data) - MAX_CHOICES - 1))
     return (data, b"") if at < 0 else (data[:at], data[at + 1 :])
 
 
 def read(data: bytes) -> tuple[str, Choices]:
-    """The text of an input, any bytes decoded leniently, and the choices behind it."""
+    """Return the text of an input, with invalid UTF-8 replaced, and its options."""
     body, choices = divide(data)
     return body.decode("utf-8", "replace"), Choices(choices)
 
 
 def write(text: str, choices: bytes = b"") -> bytes:
-    """The input that `read` takes apart into these."""
+    """Join a text and option bytes into an input. This is the inverse of `read`."""
     return text.encode("utf-8", "replace") + (SEPARATOR + choices if choices else b"")

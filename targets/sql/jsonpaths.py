@@ -1,4 +1,4 @@
-"""Inputs that are JSONPath: grown, regrown and broken."""
+"""Generates and mutates valid and invalid JSONPath inputs."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ PATHS: Final = _grammar()
 
 
 def build(draw: Draw) -> bytes:
-    """A path, sometimes broken."""
+    """Generate a path, which is sometimes invalid."""
     text = PATHS.write(draw, "path", budget=draw.choice((2, 6, 20)))
     if draw.chance(0.4):
         text = _broken(text, draw)
@@ -45,7 +45,7 @@ def build(draw: Draw) -> bytes:
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes. It depends only on the arguments."""
     draw = drawing.from_random(random)
     body, _ = divide(data)
     if not body or draw.chance(0.4):

@@ -1,9 +1,9 @@
-"""Check: what an operation costs grows no faster than its text.
+"""The `linear` check: the time of an operation grows at most linearly with the text.
 
-The input says which part of its text is repeated: all of it, a part between two places, tokens, or
-a bracket and what closes it. So one execution measures one way of growing, and the search goes
-through many of them. Before that, comments, texts and names of a short text are filled with much
-of the same: exponential time needs little of it.
+The input selects the part to repeat: the whole text, a range of characters, some tokens, or a
+bracket with its closing bracket. One execution therefore measures one growth pattern, and the
+fuzzer explores many. First, the comments, strings and quoted names of a short text are filled with
+repeated characters, because exponential time shows at small sizes.
 """
 
 from __future__ import annotations
@@ -31,38 +31,41 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 LIMIT_BYTES: Final = 64 * 1024
 PARTS: Final = (1, 2, 3, 4, 6, 10)
-"""Tokens in the part that is repeated."""
+"""The possible numbers of tokens in the repeated part."""
 ENCLOSED: Final = frozenset(
     (COMMENT, LINE_COMMENT, TEXT, QUOTED_TEXT, PREFIXED_TEXT, DOLLAR_TEXT, NAME)
 )
-"""Tokens with anything within them."""
+"""The kinds of tokens that can contain arbitrary text."""
 FILLED: Final = 2
-"""Tokens of one text that are filled."""
+"""The number of tokens per text that are filled."""
 FILLED_ONE_IN: Final = 8
-"""Texts of which one is filled, while many inputs are tried: it takes as long as all the rest.
-A kind of token that is new to an operation always is."""
+"""During fuzzing, one in this many texts is filled, as that takes as long as all other work.
+
+A kind of token that is new to an operation is always filled.
+"""
 FILLINGS: Final = (b"\n", b"\r\n", b" ", b" \n", b"\\", b"'", b'"', b"*", b"-", b"/", b"a", b"1")
-"""What lexers and filters skip, escape or take in pieces,"""
+"""The bytes that lexers and filters skip, escape or process piecewise."""
 FILLING_BYTES: Final = 60
-"""so much of it."""
+"""The number of bytes that are inserted into a token."""
 _slow: Final[set[tuple[str, bytes]]] = set()
 _met: Final[set[tuple[str, str]]] = set()
-"""Pairs of an oracle and a kind of token that was filled for it."""
+"""The (crash key, token kind) pairs that have already been filled."""
 NUMBERED: Final = "№"
-"""Sign that becomes another number wherever it stands: a tag that is repeated closes itself."""
+"""A placeholder that becomes a new number at each use, as a repeated tag would close itself."""
 _OPENERS: Final = {b"/*": "block comments", b"--": "line comments", b"$": "dollar quotes"}
 MARKED: Final = 1
-"""The choice of a way that is told by places: start, size, gap and closing size in characters."""
+"""The option value for an explicit range: start, size, gap and closing size in characters."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when time grows faster than a text of which some part is repeated.
+    """Raise Violation if time grows faster than the text when a part of it is repeated.
 
     Nothing is timed while `resource.every` is `resource.NEVER`.
     """
     text, choices = read(data)
     name = choices.choice(tuple(subject.operations))
-    if name == "walk":  # it asks each token about all others: only the parsing is the subject's
+    # `walk` is quadratic by its own design, so only the subject's parsing is timed.
+    if name == "walk":
         name = "parse"
     grown = choices.choice((_whole, _marked, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
@@ -75,7 +78,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if grown is None:
         run(_encoded(text))
     else:
-        # All rules of a lexer run in one function, which cannot tell their bugs apart.
+        # All lexer rules run in one function, so the stack cannot distinguish their bugs.
         oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
         growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
 
@@ -87,10 +90,10 @@ def _run(operation: Operation, options: bytes, data: bytes) -> object:
 
 
 def _require_brief_within(oracle: str, run: Run, text: str) -> None:
-    """Violation when a short text takes long with much of the same within a token of it.
+    """Raise Violation if a short text is slow when one of its tokens is filled with repeats.
 
-    While many inputs are tried, what was slow once in tokens of a kind is left out: it takes
-    seconds each time, and has its crash.
+    During fuzzing, a filling that was slow in a kind of token is skipped afterwards. It takes
+    seconds each time, and its crash is already recorded.
     """
     for kind, filling, filled in _filled(oracle, text):
         if resource.every > 1 and (kind, filling) in _slow:
@@ -103,7 +106,7 @@ def _require_brief_within(oracle: str, run: Run, text: str) -> None:
 
 
 def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
-    """Kinds of tokens, what is put into one of them, and the text with it."""
+    """Yield a token kind, a filling, and the text with that filling inserted into the token."""
     if len(text) > growth.BRIEF_BYTES - FILLING_BYTES:
         return
     is_due = resource.every <= 1 or not zlib.crc32(_encoded(text)) % FILLED_ONE_IN
@@ -122,12 +125,13 @@ def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
 
 
 def _whole(text: str, _choices: Choices) -> Growth | None:
-    """All of it, again and again."""
+    """Return a growth pattern that repeats the whole text."""
     return Growth(b"", _encoded(text)) if text else None
 
 
 def _marked(text: str, choices: Choices) -> Growth | None:
-    """The characters from a place on, and as often those that come a gap later, if any do."""
+    """Return a pattern that repeats a range of characters, and optionally a later range as
+    often."""
     if not text:
         return None
     start = choices.integer(0, 255) % len(text)
@@ -144,7 +148,7 @@ def _marked(text: str, choices: Choices) -> Growth | None:
 
 
 def _tokens(text: str, choices: Choices) -> Growth | None:
-    """Some tokens; what stands behind them stays or not."""
+    """Return a pattern that repeats some tokens, with or without the text after them."""
     parts = [piece.text for piece in scan(text)]
     if not parts:
         return None
@@ -155,7 +159,7 @@ def _tokens(text: str, choices: Choices) -> Growth | None:
 
 
 def _between(text: str, choices: Choices) -> Growth | None:
-    """Some tokens, and as often some that stand behind them: brackets, blocks."""
+    """Return a pattern that repeats two token ranges equally often, such as a pair of brackets."""
     pieces = [piece.text for piece in scan(text)]
     if len(pieces) < 2:
         return None

@@ -1,6 +1,6 @@
-"""Check: other literals, comments and blanks give the same digest, and no literal shows in it.
+"""The `literals` check: a digest ignores and hides literals, comments and whitespace.
 
-What is a literal is found by `scan`, which shares no code with any subject.
+The literals are found by `scan`, which shares no code with any subject.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from fuzzfarm.targets.sql.scan import Piece
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WORDS: Final = ("zqvjx", "wkzpq", "xjqwz", "qzkvw")
-"""What stands in the literals that are put in; the first that the text does not hold is taken."""
+"""The markers for replacement strings. The first that does not occur in the text is used."""
 NUMBERS: Final = ("7316529", "9461738", "8253947", "6172839")
 FORMS: Final = ("{}", "{}.25", "{}e7", "{}.5E-3", "{}e+12")
-"""Numbers of every form are of one kind."""
+"""The formats of replacement numbers, which must all give the same digest."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when the digest depends on a literal or repeats it."""
+    """Raise Violation if the digest depends on a literal or contains it."""
     text, _ = read(data)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
@@ -47,7 +47,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 class _Other:
-    """Puts another literal, comment or blank of the same kind into the place of one."""
+    """Replaces a literal, comment or whitespace with another of the same kind."""
 
     def __init__(self, word: str, number: str, form: str) -> None:
         self._word = word
@@ -55,7 +55,7 @@ class _Other:
         self._form = form
 
     def __call__(self, piece: Piece) -> str:
-        """What stands there instead; names, words and operators stay."""
+        """Return the replacement for a token. Names, words and operators stay unchanged."""
         text = piece.text
         if piece.kind in (scan.TEXT, scan.QUOTED_TEXT, scan.PREFIXED_TEXT):
             opening = text[:2] if piece.kind == scan.PREFIXED_TEXT else text[0]
@@ -75,7 +75,7 @@ class _Other:
 
 
 def _absent(markers: Iterable[str], text: str) -> str:
-    """The first marker that is not in `text`; if all are, one that is longer than it."""
+    """Return the first marker that is not in `text`, or else a marker longer than `text`."""
     last = ""
     for marker in markers:
         if marker not in text:
@@ -85,7 +85,7 @@ def _absent(markers: Iterable[str], text: str) -> str:
 
 
 def _guilty(pieces: list[Piece], other: _Other, digest: str, subject: Implementation) -> str:
-    """The kind whose change alone makes another digest."""
+    """Return the kind of token whose replacement alone changes the digest."""
     assert subject.digest is not None
     for kind in dict.fromkeys(piece.kind for piece in pieces):
         changed = (other(piece) if piece.kind == kind else piece.text for piece in pieces)
@@ -105,7 +105,7 @@ def _require_folded(pieces: list[Piece], digest: str, subject: Implementation) -
 
 
 def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
-    """The statement with one constant more in its first list behind IN, and with one row more."""
+    """Yield the statement with one more constant or row in its first IN or VALUES list."""
     meaning = [index for index, piece in enumerate(pieces) if piece.kind not in scan.IGNORED]
     for place, index in enumerate(meaning):
         word = pieces[index].text.lower()
@@ -127,7 +127,7 @@ def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
 
 
 def _list_of_constants(pieces: list[Piece], meaning: list[int]) -> tuple[int, int] | None:
-    """Where the bracket opens and closes, if these pieces begin with a list of constants."""
+    """Return the indexes of both parentheses if the tokens start with a list of constants."""
     if not meaning or pieces[meaning[0]].text != "(":
         return None
     wants_constant = True

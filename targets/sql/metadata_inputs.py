@@ -1,4 +1,4 @@
-"""Inputs for sql-metadata: statements of the dialects that it names, more of them broken."""
+"""Generates inputs for sql-metadata: statements in its supported dialects, many of them invalid."""
 
 from __future__ import annotations
 
@@ -15,11 +15,12 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 NAMES: Final = ("", "", "", "mysql", "postgres", "sqlite", "tsql", "spark")
 CHANGES: Final = (sqlglot_inputs.broken, sqlglot_inputs.followed, sqlglot_inputs.followed)
 ANSWERS: Final = 4
-"""Number of the operation that knows the answers."""
+"""The index of the `answers` operation."""
 
 
 def build(draw: Draw) -> bytes:
-    """A statement: one with certain answers, or any; many with a part of WITH, many broken."""
+    """Generate a statement with known metadata or an arbitrary one, often with a CTE or an
+    error."""
     if draw.chance(0.5):
         text = answers.write(draw, draw.choice((4, 8, 16)))
         if draw.chance(0.15):
@@ -46,7 +47,7 @@ def _rest(draw: Draw) -> tuple[int, int]:
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes. It depends only on the arguments."""
     draw = drawing.from_random(random)
     if not data or draw.chance(0.5):
         return build(draw)[:max_size]

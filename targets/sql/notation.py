@@ -1,17 +1,19 @@
-r"""How grammars are written down: a rule's name, and below it one alternative in each line.
+r"""Parses grammar files. A rule is a name followed by one indented alternative per line.
 
     predicate =
         {value} IS [[NOT]] NULL
         {value} IN ({value,})
 
-`{value}` is another rule or a lexical class, `{value,}` one or more with commas between, `{join*}`
-any number, `{join+}` at least one. `[[…]]` may be left out; inside it `x | y` is one of them. All
-else is text: a blank in it is one that is written, and that a reader may find anywhere but inside
-one token: a word, a quoted text with its prefix (`N'k1'`), a name with its signs (`@k1/k2`, `#t1`,
-`k1-2` before a full stop).
+`{value}` refers to another rule or a token class. `{value,}` means one or more separated by commas,
+`{join*}` any number, and `{join+}` at least one. `[[…]]` is optional, and `x | y` inside it is a
+choice. Everything else is literal text.
 
-`name += …` adds to an inherited rule, `name -= …` takes alternatives away. An alternative that is
-there twice is twice as likely. `#` starts a line of comment.
+A space in an alternative is generated as written. The matcher accepts whitespace anywhere except
+inside a token. A token is a word, a string with its prefix (`N'k1'`), or a name with its symbols
+(`@k1/k2`, `#t1`, or `k1-2` before a dot).
+
+`name += …` adds alternatives to an inherited rule, and `name -= …` removes them. An alternative
+that is listed twice is twice as likely. A line that starts with `#` is a comment.
 """
 
 from __future__ import annotations
@@ -36,9 +38,11 @@ _PIECE: Final = re.compile(
 
 
 def read(texts: tuple[str, ...], lexis: Mapping[str, Lexical]) -> Productions:
-    """The grammar of these texts, each adding to those before it. ValueError: cannot be read.
+    """Combine grammar texts, each of which extends the earlier ones. Raise ValueError for bad
+    syntax.
 
-    Alternatives are special that are not in the first of several texts.
+    An alternative counts as special (specific to the dialect) if it is not from the first of
+    several texts.
     """
     found: dict[str, list[str]] = {}
     added: set[tuple[str, str]] = set()
@@ -81,7 +85,7 @@ def _rules(text: str) -> Iterator[tuple[str, str, list[str]]]:
 
 
 class _Reader:
-    """Reads one alternative."""
+    """A parser for one alternative."""
 
     def __init__(self, text: str, lexis: Mapping[str, Lexical]) -> None:
         self._text = text
@@ -134,10 +138,10 @@ class _Reader:
         return Node("optional", items=(inner,), glued=glued)
 
 
-@functools.cache  # the same words are in the grammars of all dialects
+@functools.cache  # the grammars of all dialects share most words
 def _pattern(text: str) -> re.Pattern[str]:
     end = r"(?![A-Za-z0-9_$])" if re.search(r"\w\Z", text) else ""
-    # A class of letters takes ten times as long to compile where case is ignored.
+    # A character class takes ten times as long to compile when case is ignored.
     return re.compile(f"(?ai:{re.escape(text)}){end}")
 
 

@@ -1,4 +1,4 @@
-"""Words and fragments of SQL that inputs are made of, of all dialects together."""
+"""The words and fragments of all SQL dialects from which inputs are built."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ OPENINGS: Final = (
     *("'", '"', "`", "´", "$$", "$a$", "/*", "--", "#", "[", "(", "{", "x'", "E'", "N'", "q'["),
     *("a'", 'a"', "'a", '"a', "/*+", "-- a\n/*", "'' '", "SELECT '", 'SELECT "', "SELECT /*"),
 )
-"""What begins something that a lexer looks for the end of."""
+"""Opening delimiters, after which a lexer searches for the closing delimiter."""
 RUNS: Final = (
     *(
         "\\",
@@ -163,7 +163,7 @@ RUNS: Final = (
         "%",
     ),
 )
-"""What escapes, ends or goes on within it: how often is where regular expressions fail."""
+"""Text that escapes, ends or continues a token. Long runs of it break regular expressions."""
 REPEATS: Final = (
     *("a,", "1,", "(1,2),", "('a', 1),\n", "a.", "a ", "+1", "1+", "AND a=1 ", "OR a LIKE 'b' "),
     *("a = b ", "a b, ", "SELECT 1;", "SELECT 1;\n", ";", ";\n", "-- a\n", "/* a */", "/*", "*/"),

@@ -1,5 +1,6 @@
-"""Grammars as vendors write them, with two uses: write a text at random, and find out whether a
-text is one of theirs, and how. See `notation.py` for how they are written down.
+"""Grammars that can both generate a random text and find the derivation of a given text.
+
+`notation.py` describes the file format.
 """
 
 from __future__ import annotations
@@ -15,31 +16,31 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 START: Final = "statement"
 MAX_TEXT: Final = 1500
 MAX_STEPS: Final = 60_000
-"""Steps after which a text counts as not one of the grammar's."""
+"""The number of matching steps after which a text counts as outside the grammar."""
 MAX_DEPTH: Final = 9
 
 BLANK: Final = re.compile(
     r"(?:[ \t\r\n]+|/\*(?:(?!/\*|\*/)[\s\S])*\*/|--(?:[ \t\r][^\n]*)?(?:\n|\Z))*"
 )
-"""White space and comments that all dialects agree on: in some, comments nest."""
+"""The whitespace and comments that all dialects agree on. This excludes nested comments."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Lexical:
-    """A class of tokens: what they look like, and samples of them."""
+    """A token class, with its pattern and the samples to generate."""
 
     pattern: re.Pattern[str]
     samples: tuple[str, ...]
 
     def __post_init__(self) -> None:
-        """Take digits and letter case as those of ASCII: no vendor documents others."""
+        """Restrict digits and case folding to ASCII, because no vendor documents anything else."""
         flags = self.pattern.flags & ~re.UNICODE | re.ASCII
         object.__setattr__(self, "pattern", re.compile(self.pattern.pattern, flags))
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Node:
-    """A piece of a rule's right side. `glued`: no blank is written before it."""
+    """A part of a rule's right-hand side. If `glued` is set, no space is generated before it."""
 
     kind: str
     """`text`, `lexical`, `rule`, `sequence`, `choice`, `optional` or `many`."""
@@ -53,7 +54,7 @@ class Node:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Match:
-    """A part of a text, `start` to `end`, that is an instance of a rule, and the parts in it."""
+    """The range `start` to `end` of a text that matches a rule, with its nested matches."""
 
     rule: str
     start: int
@@ -61,13 +62,13 @@ class Match:
     parts: tuple[Match, ...]
 
     def walk(self) -> Iterator[Match]:
-        """This one and all in it."""
+        """Yield this match and all nested matches."""
         yield self
         for part in self.parts:
             yield from part.walk()
 
     def path(self, at: int) -> tuple[str, ...]:
-        """Names of the rules that the character at `at` belongs to, the outermost first."""
+        """Return the names of the rules that cover the character at `at`, outermost first."""
         for part in self.parts:
             if part.start <= at < part.end:
                 return (self.rule, *part.path(at))
@@ -75,7 +76,7 @@ class Match:
 
 
 class Productions:
-    """The rules of one dialect. ValueError: a rule names what is not there."""
+    """The rules of one dialect. The constructor raises ValueError for an undefined name."""
 
     def __init__(
         self,
@@ -90,14 +91,14 @@ class Productions:
         self._above = _above(rules, START)
         chosen = (rules[name].items[number] for name, number in sorted(special))
         self.special = tuple(node for node in chosen if id(node) in self._above)
-        """Alternatives that this dialect has and others have not."""
+        """The alternatives that are specific to this dialect."""
 
     def write(
         self, draw: Draw, rule: str = START, budget: int = 60, through: Node | None = None
     ) -> str:
-        """A text of `rule`; after about `budget` tokens only what must be is still written.
+        """Generate a text for `rule`. After about `budget` tokens, only required parts are added.
 
-        A statement has the alternative `through` in it, by the shortest way there is.
+        If `through` is given, the statement reaches that alternative by the shortest derivation.
         """
         way: set[int] = set()
         while through is not None:
@@ -107,16 +108,18 @@ class Productions:
 
     @functools.cached_property
     def _heights(self) -> dict[int, int]:
-        return _heights(self.rules)  # slow, and a replay writes nothing
+        # Computed lazily, because it is slow and a replay generates nothing.
+        return _heights(self.rules)
 
     def match(self, text: str, rule: str = "statement") -> Match | None:
-        """How all of `text` is one of `rule`; None when it is not, or too long or deep to say."""
+        """Return the derivation of `text` from `rule`, or None if there is none or a limit is
+        hit."""
         if len(text) > MAX_TEXT:
             return None
         try:
             return _Reader(self, text).match(rule)
         except (RecursionError, _TooLongError):
-            return None  # the limit of this reader, not a fact about the text
+            return None  # this is a limit of the matcher, so the text may still be valid
 
 
 class _Writer:
@@ -129,7 +132,7 @@ class _Writer:
         way: set[int],
     ) -> None:
         self._way = way
-        """Nodes that must be written once."""
+        """The nodes that must be generated once."""
         self._grammar = grammar
         self._draw = draw
         self._left = budget
@@ -193,11 +196,11 @@ class _Writer:
 
 
 class _TooLongError(Exception):
-    """More steps than a text is worth."""
+    """Matching exceeded `MAX_STEPS`."""
 
 
 class _Reader:
-    """Follows all ways at once: for a node and a place, the places where it can end."""
+    """A memoizing matcher that computes all possible end offsets for each node and start offset."""
 
     def __init__(self, grammar: Productions, text: str) -> None:
         self._grammar = grammar
@@ -221,14 +224,16 @@ class _Reader:
         return self._skipped[at]
 
     def _after(self, node: Node, at: int) -> tuple[int, ...]:
-        """Where `node` can end when it starts at `at`, blanks before it allowed."""
+        """Return the offsets at which `node` can end if it starts at `at`, after optional
+        whitespace.
+        """
         key = (id(node), at)
         known = self._ends.get(key)
         if known is None:
             self._steps += 1
             if self._steps > MAX_STEPS:
                 raise _TooLongError
-            self._ends[key] = ()  # left recursion ends here
+            self._ends[key] = ()  # this stops left recursion
             known = self._ends[key] = self._find(node, at)
         return known
 
@@ -281,7 +286,7 @@ class _Reader:
         yield from self._within(self._grammar.rules[rule], start, end)
 
     def _within(self, node: Node, at: int, end: int) -> Iterator[Match]:
-        """The rules inside one way in which `node` goes from `at` to `end`."""
+        """Yield the rule matches in one derivation of `node` from `at` to `end`."""
         kind = node.kind
         if kind == "rule":
             start = self._skip(at)
@@ -355,7 +360,7 @@ def _require_known(
 
 
 def _above(rules: Mapping[str, Node], start: str) -> dict[int, Node]:
-    """For each node the one above it on the shortest way from the start to it."""
+    """Map each node to its parent on the shortest path from the start rule."""
     above: dict[int, Node] = {}
     waiting = [rules[start]] if start in rules else []
     for node in waiting:
@@ -367,7 +372,7 @@ def _above(rules: Mapping[str, Node], start: str) -> dict[int, Node]:
 
 
 def _heights(rules: Mapping[str, Node]) -> dict[int, int]:
-    """How deep each node is at least, so that a generator that must end takes the lowest way."""
+    """Return each node's minimum derivation size, so that the generator can finish quickly."""
     far = 1 << 20
     heights: dict[int, int] = {}
 

@@ -1,4 +1,4 @@
-"""Draws queries and changes of data, with every clause and expression somewhere."""
+"""Generates queries and data changes that together use every clause and kind of expression."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from fuzzfarm.targets.sql import phrases
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 DEPTHS: Final = (0, 0, 1, 1, 2)
-"""Levels of expressions and queries inside others: mostly few, as long texts are slow to read."""
+"""The nesting depths of expressions and subqueries. Most are small, as long texts parse slowly."""
 
 
 def query(draw: Draw, levels: int | None = None) -> str:
-    """A SELECT with any of its clauses."""
+    """Generate a SELECT with random clauses."""
     depth = draw.choice(DEPTHS) if levels is None else levels
     parts = ["WITH ", _ctes(draw, depth)] if depth and draw.chance(0.1) else []
     parts.append("SELECT ")
@@ -38,7 +38,7 @@ def query(draw: Draw, levels: int | None = None) -> str:
 
 
 def expression(draw: Draw, levels: int | None = None) -> str:
-    """A value."""
+    """Generate a value expression."""
     depth = draw.choice(DEPTHS) if levels is None else levels
     if depth <= 0 or draw.chance(0.45):
         return _atom(draw)
@@ -46,7 +46,7 @@ def expression(draw: Draw, levels: int | None = None) -> str:
 
 
 def condition(draw: Draw, levels: int | None = None) -> str:
-    """What stands behind WHERE."""
+    """Generate a condition, as in a WHERE clause."""
     depth = draw.choice(DEPTHS) if levels is None else levels
     if depth > 0 and draw.chance(0.35):
         left, right = condition(draw, depth - 1), condition(draw, depth - 1)
@@ -56,13 +56,13 @@ def condition(draw: Draw, levels: int | None = None) -> str:
 
 
 def many(draw: Draw, make: Callable[[Draw, int], str], by: str, depth: int) -> str:
-    """Some of a kind; seldom many."""
+    """Join a few results of `make`, and occasionally many, with the separator `by`."""
     count = draw.integer(1, 3) if draw.chance(0.94) else draw.integer(4, 12)
     return by.join(make(draw, depth) for _ in range(count))
 
 
 def name(draw: Draw, _depth: int = 0) -> str:
-    """An identifier, qualified at times."""
+    """Generate an identifier, which is sometimes qualified."""
     first = draw.choice(phrases.NAMES[:9]) if draw.chance(0.6) else draw.choice(phrases.NAMES)
     return f"{first}.{name(draw)}" if draw.chance(0.15) else first
 
@@ -98,7 +98,7 @@ def _window(draw: Draw, depth: int) -> str:
 
 
 def case(draw: Draw, depth: int) -> str:
-    """A CASE expression."""
+    """Generate a CASE expression."""
     value = f" {expression(draw, depth)}" if draw.chance(0.3) else ""
     whens = "".join(
         f" WHEN {condition(draw, depth)} THEN {expression(draw, depth)}"
@@ -252,7 +252,7 @@ def _test(draw: Draw, depth: int) -> str:
 
 
 def insert(draw: Draw) -> str:
-    """An INSERT or REPLACE, of rows or of a query."""
+    """Generate an INSERT or REPLACE with rows or a query."""
     columns = draw.choice(("", f" ({many(draw, name, ', ', 0)})"))
     rows = many(draw, row, draw.choice((", ", ",", ",\n")), 1)
     source = f"VALUES {rows}" if draw.chance(0.75) else query(draw)
@@ -268,19 +268,19 @@ def insert(draw: Draw) -> str:
 
 
 def row(draw: Draw, depth: int) -> str:
-    """A row of values."""
+    """Generate a row of values."""
     return f"({many(draw, expression, draw.choice((', ', ',')), depth)})"
 
 
 def update(draw: Draw) -> str:
-    """An UPDATE."""
+    """Generate an UPDATE."""
     sets = ", ".join(f"{name(draw)} = {expression(draw)}" for _ in range(draw.integer(1, 3)))
     where = f" WHERE {condition(draw)}" if draw.chance(0.7) else ""
     return f"UPDATE {_source(draw, 0)} SET {sets}{where}"
 
 
 def delete(draw: Draw) -> str:
-    """A DELETE."""
+    """Generate a DELETE."""
     return f"DELETE FROM {name(draw)} WHERE {condition(draw)}"
 
 

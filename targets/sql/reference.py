@@ -1,9 +1,9 @@
-"""The reference: turns a statement into its digest, for statistics that group queries.
+"""The reference normalizer, which turns a statement into a digest for query statistics.
 
-Literals become `?`, comments and runs of blanks one blank, lists behind IN and rows behind VALUES
-one `(?)`. It is built on the lexer of sqlparse, with rules of its own that never fail, never start
-over and never look back, so that every text has a digest, in linear time, and none that is longer
-than the text.
+Literals become `?`. Comments and runs of whitespace become one space. Lists after IN and rows after
+VALUES become one `(?)`. The normalizer uses sqlparse's lexer with its own rules, which never fail,
+restart or backtrack. Every text therefore has a digest that takes linear time and is no longer than
+the text.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from sqlparse.lexer import Lexer
 from fuzzfarm.targets.toolkit import faults
 
 LABEL_BYTES: Final = 64
-"""Longest label of a metric; a longer digest is cut so that it fits with its ellipsis."""
+"""The maximum size of a metric label. A longer digest is truncated and gets an ellipsis."""
 _ELLIPSIS: Final = "..."
 
 _IN_QUOTES: Final = r"(?:[^{0}\\]++|{0}{0}|\\[\s\S]?)*+{0}?"
@@ -46,8 +46,10 @@ RULES: Final[tuple[Rule, ...]] = (
     (r"[^\W\d][\w$]*+", tokens.Keyword),
     (r"[\s\S]", tokens.Operator),
 )
-"""Regular expressions in order of precedence, as sqlparse's lexer takes them: case is ignored.
-One of them matches at any place, and none gives back what it took."""
+"""The case-insensitive lexer rules in order of precedence.
+
+Some rule matches at every position, and no rule backtracks.
+"""
 
 FAULTY_RULES: Final[dict[str, tuple[str, Rule]]] = {
     "escape-ends-text": (_TEXT, ("'(?:[^']++|'')*+'?", tokens.Literal.String.Single)),
@@ -55,7 +57,7 @@ FAULTY_RULES: Final[dict[str, tuple[str, Rule]]] = {
     "hexadecimal-leaks": (_NUMBER, (rf"{_DIGITS}[0-9.e]*+", tokens.Literal.Number)),
     "open-comment-rescans": (_COMMENT, (r"/\*[\s\S]*?\*/", tokens.Comment.Multiline)),
 }
-"""A planted fault, the pattern of the rule that it spoils, and what stands there instead."""
+"""Maps an injected bug to the pattern of the rule that it replaces and the faulty rule."""
 
 _IN: Final = re.compile(r"\bin \(", re.IGNORECASE)
 _BLANK: Final = " "
@@ -65,7 +67,7 @@ _BEFORE_CONSTANT: Final = frozenset({"+", "-", _BLANK})
 
 
 class Normalizer:
-    """Makes digests. Total: any text has one."""
+    """Computes the digest of any text."""
 
     def __init__(self) -> None:
         rules = list(RULES)
@@ -85,14 +87,14 @@ class Normalizer:
         self._cuts_letters = faults.on("label-cuts-letters")
 
     def digest(self, text: str) -> str:
-        """`text` without its literals; at most as long, and its own digest."""
+        """Return `text` without its literals. The result is never longer and is its own digest."""
         symbols = self._symbols(text)
         if self._recurses:
             _close(symbols, 0)
         return "".join(self._folded(symbols))
 
     def label(self, text: str) -> str:
-        """The digest, cut between letters to at most `LABEL_BYTES` bytes of UTF-8."""
+        """Return the digest, truncated at a character boundary to `LABEL_BYTES` bytes of UTF-8."""
         digest = self.digest(text)
         data = digest.encode("utf-8")
         if len(data) <= LABEL_BYTES:
@@ -101,7 +103,7 @@ class Normalizer:
         return kept.decode("utf-8", "strict" if self._cuts_letters else "ignore") + _ELLIPSIS
 
     def _symbols(self, text: str) -> list[str]:
-        """The tokens as they stand in a digest, without blanks at either end."""
+        """Return the tokens as they appear in a digest, without leading or trailing spaces."""
         symbols: list[str] = []
         for kind, value in self._lex(text):
             if kind in tokens.Whitespace or kind in tokens.Comment:
@@ -118,10 +120,10 @@ class Normalizer:
         return symbols
 
     def _folded(self, symbols: list[str]) -> list[str]:
-        """The symbols, with lists and rows of constants as one `(?)`.
+        """Replace each list or sequence of rows of constants with one `(?)`.
 
-        Looking ahead for the end of a list is linear in all: what turns out to be no list of
-        constants has no IN and no VALUES before the place that says so, and no second look.
+        The lookahead is linear overall. A failed lookahead passes no IN or VALUES, so the same
+        symbols are never scanned ahead twice.
         """
         folded: list[str] = []
         at = 0
@@ -144,7 +146,7 @@ class Normalizer:
         return [*closing, ")"] if last == ")" else closing
 
     def _last_row(self, symbols: list[str], at: int) -> int:
-        """The index behind the last of the rows of constants that go on at `at`."""
+        """Return the index after the last row of constants that follows `at`."""
         while True:
             comma = _skip_blank(symbols, at)
             if comma == len(symbols) or symbols[comma] != ",":
@@ -155,9 +157,10 @@ class Normalizer:
             at = end
 
     def _list(self, symbols: list[str], at: int) -> tuple[int, int]:
-        """Start and end of the list of constants behind `at`, both the same when there is none.
+        """Return the start and end of the list of constants at `at`. They are equal if there is
+        none.
 
-        The end of the text closes a list, too: statements are cut where they are logged.
+        The end of the text also closes a list, because logs truncate statements.
         """
         start = at = _skip_blank(symbols, at)
         if at == len(symbols) or symbols[at] != "(":
@@ -184,7 +187,7 @@ def _skip_blank(symbols: list[str], at: int) -> int:
 
 
 def _close(symbols: list[str], at: int) -> int:
-    """The index behind the bracket that closes what opened before `at`, by recursion."""
+    """Recursively find the index after the parenthesis that closes the one before `at`."""
     while at < len(symbols):
         symbol = symbols[at]
         at += 1

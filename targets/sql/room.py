@@ -1,4 +1,4 @@
-"""Little room for recursion: what recurses says so at few levels of nesting."""
+"""Lowers the recursion limit, so that unbounded recursion fails at a small nesting depth."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from collections.abc import Iterator
 
 @contextlib.contextmanager
 def little_room(frames: int) -> Iterator[None]:
-    """Within the context calls go at most `frames` deep: RecursionError beyond.
+    """Raise RecursionError for calls that go more than `frames` deep within the context.
 
-    What recurses often takes the third power of the depth before it says so, and a search has no
-    time for that. `frames` is more than what the deepest input needs that is promised to work.
+    Recursive code often takes cubic time before it reaches the normal limit, which is too slow for
+    fuzzing. `frames` must exceed the needs of the deepest input that the subject supports.
     """
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(min(limit, _depth() + frames))
@@ -24,7 +24,7 @@ def little_room(frames: int) -> Iterator[None]:
 
 
 def _depth() -> int:
-    """How many frames there are now."""
+    """Return the current depth of the call stack."""
     frame = sys._getframe()
     for depth in itertools.count(1):  # pragma: no branch - a stack has an end
         if frame.f_back is None:

@@ -1,4 +1,4 @@
-"""Queries that mean the same everywhere, and a database to run them in: SQLite, in memory."""
+"""Generates queries that mean the same in every dialect, and runs them in an in-memory SQLite."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 STEPS: Final = 200_000
-"""Instructions of SQLite that one query may take; longer ones are not compared."""
+"""The limit of SQLite instructions per query. Queries that exceed it are not compared."""
 TABLES: Final = {
     "t1": ((1, 1), (1, None), (2, 0), (None, 3), (3, 2), (3, 2)),
     "t2": ((1, 3), (2, None), (2, 2), (4, 1), (None, 1)),
@@ -28,7 +28,7 @@ SCHEMA: Final = {name: {"c1": "INT", "c2": "INT"} for name in TABLES}
 
 FILES: Final = ("rows", "meaning")
 OPERATIONS: Final = (*range(8), *(8,) * 8)
-"""Numbers of the operations: rules of the optimizer, and the way through another dialect."""
+"""The operation indexes: the optimizer rules, and `through`, which gets half of the inputs."""
 
 _LEXIS: Final = {"integer": Lexical(re.compile(r"\d{1,2}(?![\w.])"), ("0", "1", "2", "3"))}
 
@@ -45,10 +45,10 @@ QUERIES: Final = _grammar()
 
 
 class Database:
-    """The tables, read only in effect: nothing but queries of the grammar is ever run."""
+    """The test tables. They never change, because only queries of the grammar are run."""
 
     def __init__(self) -> None:
-        # Nothing tells a subject of its end, and any thread may collect it.
+        # Subjects have no shutdown hook, and any thread may run the finalizer.
         self._connection = sqlite3.connect(":memory:", check_same_thread=False)
         weakref.finalize(self, self._connection.close)
         for name, rows in TABLES.items():
@@ -57,18 +57,21 @@ class Database:
         self._connection.set_progress_handler(lambda: 1, STEPS)
 
     def rows(self, text: str) -> Rows:
-        """The rows of a query in any order; sqlite3.Error when it cannot be run, or not so long."""
+        """Return the rows of a query as a multiset.
+
+        Raise sqlite3.Error if it fails or is too slow.
+        """
         return collections.Counter(self._connection.execute(text).fetchall())
 
 
 def build(draw: Draw) -> bytes:
-    """A query."""
+    """Generate a query with its option bytes."""
     text = QUERIES.write(draw, "query", budget=draw.choice((8, 16, 30, 50)))
     return write(text, bytes((draw.choice(OPERATIONS), draw.integer(0, 255))))
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A query, or `data` with another part; the same arguments give the same bytes."""
+    """Return a new query, or `data` with one part regenerated. It depends only on the arguments."""
     draw = drawing.from_random(random)
     body, choices = divide(data)
     text = body.decode("utf-8", "replace")

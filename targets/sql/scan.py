@@ -1,8 +1,8 @@
-"""A second reader of SQL text, which oracles compare with: it has no code of any subject.
+"""An independent SQL tokenizer for the oracles, which shares no code with any subject.
 
-It knows what every dialect agrees on and takes a stand where they differ: `"…"` is a text, `#` is
-an operator, comments do not nest, a backslash escapes in texts, and what is never closed runs to
-the end. One pass, no search starts over.
+Where dialects differ, it makes these choices: `"…"` is a string, `#` is an operator, comments do
+not nest, a backslash escapes in strings, and an unclosed token runs to the end of the text. It
+makes one pass and never restarts a search.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _SIMPLE_NUMBER: Final = re.compile(r"\d+(?:\.\d+)?(?:[eE][+-]?\d+)?")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Piece:
-    """A token of the text, and whether it is one that only the end of the text closes."""
+    """A token. `open` means that it lacks its closing delimiter and runs to the end of the text."""
 
     kind: str
     text: str
@@ -44,7 +44,7 @@ class Piece:
 
 
 def scan(text: str) -> list[Piece]:
-    """The pieces of `text`; they join to it."""
+    """Split `text` into tokens that join to it again."""
     pieces: list[Piece] = []
     at = 0
     while at < len(text):
@@ -55,7 +55,7 @@ def scan(text: str) -> list[Piece]:
 
 
 def is_blank(text: str) -> bool:
-    """Whether there is nothing but blanks and comments in it."""
+    """Return whether `text` contains only whitespace and comments."""
     at = 0
     while at < len(text):
         piece = _piece(text, at)
@@ -66,7 +66,7 @@ def is_blank(text: str) -> bool:
 
 
 def is_plain(text: str) -> bool:
-    """Whether every dialect finds the same tokens in it."""
+    """Return whether every dialect splits `text` into the same tokens."""
     if _AMBIGUOUS.search(text):
         return False
     for piece in scan(text):
@@ -106,7 +106,7 @@ def _piece(text: str, at: int) -> Piece:
 
 
 def _run(text: str, at: int, wanted: object) -> int:
-    """The end of the run of characters from `at` that `wanted` is true of."""
+    """Return the end of the run that starts at `at` and continues while `wanted` is true."""
     assert callable(wanted)
     end = at + 1
     while end < len(text) and wanted(text[end]):
@@ -146,7 +146,8 @@ def _dollar(text: str, at: int) -> Piece:
 
 
 def _number(text: str, at: int) -> Piece:
-    """A number with all that is glued to it, so that no other number can become part of a word."""
+    """Read a number with all attached characters, so that a replacement cannot merge with a
+    word."""
     end = _run(text, at, _in_number)
     token = text[at:end]
     kind = HEX if token[:2] in ("0x", "0X") else NUMBER
@@ -157,7 +158,7 @@ def _number(text: str, at: int) -> Piece:
 
 
 def _is_mantissa(token: str) -> bool:
-    """Whether it is a number that an exponent with a sign belongs to: `1e`, `.5E`."""
+    """Return whether a signed exponent can follow the token, as with `1e` or `.5E`."""
     return token[-1] in "eE" and all(_is_digit(char) or char == "." for char in token[:-1])
 
 

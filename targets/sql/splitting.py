@@ -1,7 +1,7 @@
-"""Where statements end, by a second reading: only for scripts whose every word is accounted for.
+"""An independent statement splitter, limited to scripts in which it understands every word.
 
-It claims plain statements, transactions, and routines with blocks as SQL/PSM, MySQL, PL/pgSQL and
-SQLite write them. In any other script no place is certain.
+It supports plain statements, transactions, and routines with blocks in the syntax of SQL/PSM,
+MySQL, PL/pgSQL and SQLite. It gives no result for any other script.
 """
 
 from __future__ import annotations
@@ -14,36 +14,36 @@ from fuzzfarm.targets.sql import scan
 PLAIN: Final = frozenset(
     ("select", "insert", "update", "delete", "with", "alter", "drop", "truncate", "values", "set")
 ) | {"create", "commit", "rollback", "replace", "explain", "show", "use", "grant", "call", "merge"}
-"""Words that a statement without blocks begins with."""
+"""The first words of statements that contain no blocks."""
 ROUTINES: Final = frozenset(("function", "procedure", "trigger"))
 CLOSING: Final = {"if": "if", "loop": "loop", "while": "while", "for": "for", "case": "case"}
-"""What END is followed by → the block that it closes."""
+"""Maps the word after END to the kind of block that it closes."""
 _UNCERTAIN: Final = frozenset(
     ("declare", "begin", "loop", "while", "repeat", "go", "delimiter", "handler", "do", "until")
 ) | {"language", "return", "returns", "exit", "leave", "atomic", "package", "body"}
-"""Words that end statements, or open blocks, in one dialect only."""
+"""Words that end statements or open blocks in only some dialects."""
 _BEFORE_STEP: Final = frozenset((";", "then", "else", "begin", "loop", "do"))
 _STEPS: Final = PLAIN - {"create", "commit", "rollback", "show", "use", "grant", "explain"}
 _BRANCHES: Final = frozenset(
     (("elseif", "if"), ("elsif", "if"), ("else", "if"), ("when", "case"), ("else", "case"))
 )
-"""Words that begin a branch, each with the block that has it."""
+"""Pairs of a word that starts a branch and the kind of block that has such a branch."""
 
 
 class Uncertain(Exception):
-    """The script has something that is not accounted for."""
+    """The script contains a construct that this splitter does not support."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Part:
-    """A statement: its tokens, and for each of them which blocks are open behind it."""
+    """A statement: its tokens, and for each token the blocks that are open when it is read."""
 
     words: list[str]
     open: list[tuple[str, ...]]
 
 
 def statements(text: str) -> list[Part] | None:
-    """The statements of `text`, without blanks and comments; None: not certain."""
+    """Split `text` into statements of tokens. Return None if the boundaries are uncertain."""
     words = meaning(text)
     parts: list[Part] = []
     at = 0
@@ -62,7 +62,7 @@ def statements(text: str) -> list[Part] | None:
 
 
 def meaning(text: str) -> list[str]:
-    """The tokens of `text` in order; words in lower case."""
+    """Return the tokens of `text` without whitespace and comments, with words in lower case."""
     return [
         piece.text.lower() if piece.kind == scan.WORD else piece.text
         for piece in scan.scan(text)
@@ -71,7 +71,7 @@ def meaning(text: str) -> list[str]:
 
 
 class _Reader:
-    """Reads one statement from a place in the words on."""
+    """A parser for the statement that starts at a given token."""
 
     def __init__(self, words: list[str], at: int) -> None:
         self._words = words
@@ -81,7 +81,7 @@ class _Reader:
         self._open: list[tuple[str, ...]] = []
 
     def statement(self) -> Part:
-        """The statement, to its semicolon or the end of the text; Uncertain: it is not claimed."""
+        """Read up to the statement's semicolon or the end of the text, or raise Uncertain."""
         first = self._words[self.at]
         if first == "begin" and self._peek(1) in _STEPS:
             self._block()
@@ -96,7 +96,7 @@ class _Reader:
         return Part(self._words[self._start : self.at], self._open)
 
     def _take(self) -> str:
-        """The next word, and with which blocks open."""
+        """Consume the next word and record the open blocks."""
         word = self._words[self.at]
         self.at += 1
         self._open.append(tuple(self._blocks))
@@ -115,7 +115,7 @@ class _Reader:
         return False
 
     def _transaction(self) -> None:
-        """`BEGIN [TRANSACTION | WORK]` and `START TRANSACTION`, with nothing behind them."""
+        """Read `BEGIN [TRANSACTION | WORK]` or `START TRANSACTION` without further options."""
         begins = self._take() == "begin"
         if self._peek() in ("transaction", "work"):
             self._take()
@@ -148,7 +148,7 @@ class _Reader:
         self._block()
 
     def _block(self) -> None:
-        """BEGIN, steps, END."""
+        """Read a block from BEGIN to its END."""
         previous = self._take()
         self._blocks.append("begin")
         while self._blocks:
@@ -166,7 +166,7 @@ class _Reader:
             self._take()
 
     def _step(self, word: str) -> None:
-        """The first word of a step in a block."""
+        """Handle the first word of a statement inside a block."""
         if word in ("begin", "if", "loop", "while", "for", "case"):
             self._blocks.append(word)
         elif word == "end":
@@ -177,7 +177,7 @@ class _Reader:
             raise Uncertain
 
     def _declaration(self) -> None:
-        """A variable, or a handler of MySQL, with a block or not."""
+        """Read the declaration of a variable, or of a MySQL handler with an optional block."""
         while self._peek() not in (";", ""):
             if self._peek() == "begin" and "handler" in self._words[self.at - 8 : self.at]:
                 self._take()
@@ -188,7 +188,7 @@ class _Reader:
                 raise Uncertain
 
     def _within(self, word: str) -> None:
-        """A word inside a step."""
+        """Handle a later word of a statement inside a block."""
         if word in ("do", "loop") and self._blocks[-1] in ("while", "for"):
             if word == "loop":
                 self._blocks[-1] = "loop"
@@ -201,7 +201,7 @@ class _Reader:
             self._word(word)
 
     def _word(self, word: str) -> None:
-        """A word of an expression or clause."""
+        """Handle a word of an expression or clause."""
         if word == "case":
             self._blocks.append("case expression")
         elif word == "end":
@@ -212,7 +212,7 @@ class _Reader:
             self._brackets(word)
 
     def _is_function_or_exists(self) -> bool:
-        """Whether the IF before opens no block."""
+        """Return whether the preceding IF is a function or part of IF EXISTS, and not a block."""
         return self._peek() == "(" or "exists" in (self._peek(), self._peek(1))
 
     def _brackets(self, word: str) -> None:
@@ -224,7 +224,7 @@ class _Reader:
             raise Uncertain
 
     def _end(self, *, statement: bool) -> None:
-        """END, with what it says that it closes."""
+        """Handle END, and verify that the word after it matches the innermost block."""
         block = self._blocks.pop() if self._blocks else ""
         if not statement:
             if block != "case expression":

@@ -1,8 +1,8 @@
-"""Operations of sql-metadata: every attribute of its parser, alone and compared.
+"""The operations of sql-metadata, which read and compare every attribute of its parser.
 
-It documents one error, for what it does not support. Of a statement of standard SQL its answers
-must not depend on blanks, comments, the case of keywords, or the order of the questions, and must
-follow when a name changes.
+sql-metadata documents one error, for unsupported statements. For standard SQL, its results must not
+depend on whitespace, comments, keyword case or the order in which attributes are read. They must
+also follow a renaming.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ COMPARED: Final = (
     *("tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases"),
     *("columns_aliases_names", "tables_aliases", "subqueries_names", "limit_and_offset"),
 )
-"""Attributes that say nothing of how a statement is written."""
+"""The attributes that do not depend on how a statement is formatted."""
 OFTEN: Final = (*("tables", "columns") * 3, "columns_aliases")
-"""Attributes whose answers are compared more often than others."""
+"""The attributes that are compared more often than the others."""
 REFUSALS: Final = ("Empty queries", "Not supported", "This query is wrong", "Wrong columns name")
-"""How the documented ValueErrors of releases before 3 begin."""
+"""The prefixes of the documented ValueError messages in releases before 3."""
 VARIANTS: Final = ("blanks", "comment", "line comment", "lower case", "upper case", "semicolon")
 
 _WORD: Final = re.compile(r"'(?:[^']|'')*'|\"[^\"]*\"|[A-Za-z_][A-Za-z0-9_]*|\s+|.", re.DOTALL)
@@ -40,7 +40,7 @@ _NAME: Final = re.compile(r"[a-z][0-9]")
 
 
 def sql_metadata() -> Implementation:
-    """The parser of sql-metadata."""
+    """Return the adapter for sql-metadata's parser."""
     metadata = _Metadata()
     operations: Mapping[str, Operation] = {
         "attributes": metadata.attributes,
@@ -78,7 +78,7 @@ class _Metadata:
         return self._parser(text, **self._quiet)
 
     def _ask(self, parser: Any, name: str) -> Any:
-        """The value of an attribute; the word of its refusal where it is refused."""
+        """Return the value of an attribute, or "refused" after a documented error."""
         try:
             return getattr(parser, name)
         except self._refused as error:
@@ -91,7 +91,7 @@ class _Metadata:
         return {name: _plain(self._ask(parser, name)) for name in names if name in self._names}
 
     def attributes(self, text: str, choices: Choices) -> str | None:
-        """All attributes of one parser, starting with any."""
+        """Read all attributes of one parser, starting at the attribute that the input selects."""
         first = choices.integer(0, len(self._names) - 1)
         parser = self._make(text)
         for name in (*self._names[first:], *self._names[:first]):
@@ -99,7 +99,7 @@ class _Metadata:
         return None
 
     def variant(self, text: str, choices: Choices) -> str | None:
-        """The same statement written otherwise has the same answers."""
+        """Check that reformatting the statement does not change its metadata."""
         way = choices.choice(VARIANTS)
         if "--" in text or "/*" in text:
             return None
@@ -109,7 +109,7 @@ class _Metadata:
         return None
 
     def renamed(self, text: str, choices: Choices) -> str | None:
-        """A name that changes everywhere changes in the answers, and nothing else does."""
+        """Check that renaming a table, column or alias changes only that name in the metadata."""
         names = sorted(set(re.findall(r"\b[tcx][1-3]\b", text)))
         if names:
             old = choices.choice(names)
@@ -119,10 +119,10 @@ class _Metadata:
         return None
 
     def answers(self, text: str, choices: Choices) -> str | None:
-        """What can be read off a statement is what is answered, to the one question chosen.
+        """Compare one selected attribute with the value derived from the grammar.
 
-        One only: a wrong answer to another question, which a release may give to every statement,
-        must not stand beside it.
+        Only one attribute is checked, because a release may get another attribute wrong for every
+        statement, which would hide all other bugs.
         """
         expected = answers(text)
         if expected is None:
@@ -142,7 +142,7 @@ class _Metadata:
         return None
 
     def order(self, text: str, choices: Choices) -> str | None:
-        """What is asked before does not matter."""
+        """Check that an attribute's value does not depend on which attribute was read before."""
         name = choices.choice(COMPARED)
         before = choices.choice(COMPARED)
         if name not in self._names or before not in self._names:
@@ -152,7 +152,7 @@ class _Metadata:
         self._ask(parser, before)
         after = _plain(self._ask(parser, name))
         if alone != after and _is_known(text):
-            # One refusal that comes but once shows in every pair of attributes.
+            # An error that is raised only once affects every pair of attributes, but is one bug.
             once = "refused" in (alone, after)
             told = (
                 "a refusal comes only once" if once else f"{name} depends on what was asked before"
@@ -172,7 +172,7 @@ class _Metadata:
                 )
 
     def facts(self, text: str) -> Facts | None:
-        """Kind and tables; None of what it refuses."""
+        """Return the statement's type and tables, or None if sql-metadata rejects it."""
         parser = self._make(text)
         kind, tables = self._ask(parser, "query_type"), self._ask(parser, "tables")
         if kind == "refused" or tables == "refused" or kind is None:
@@ -182,7 +182,7 @@ class _Metadata:
 
 
 def _comparable(found: Any, expected: Any) -> Any:
-    """An answer in the form of the expected one: without order where there is none."""
+    """Convert a result to the type of the expected value, dropping order where it is irrelevant."""
     if isinstance(expected, str):
         return str(getattr(found, "value", found))
     if isinstance(expected, set):
@@ -193,7 +193,7 @@ def _comparable(found: Any, expected: Any) -> Any:
 
 
 def _difference(expected: Any, found: Any, roles: Mapping[str, str]) -> str:
-    """What is wrong, in words without names: which rule has the name that is wrong."""
+    """Describe the difference by the grammar rule of the wrong name, or return "" if equal."""
     if expected == found:
         return ""
     lost = [name for name in _leaves(expected) if name not in _leaves(found)]
@@ -206,7 +206,7 @@ def _difference(expected: Any, found: Any, roles: Mapping[str, str]) -> str:
 
 
 def _leaves(value: Any) -> list[str]:
-    """All that is in a value, as text; keys of mappings, too."""
+    """Return all scalars in a value as strings, including the keys of mappings."""
     if isinstance(value, Mapping):
         return [leaf for pair in sorted(value.items()) for leaf in _leaves(list(pair))]
     if isinstance(value, (list, tuple)):
@@ -217,7 +217,7 @@ def _leaves(value: Any) -> list[str]:
 
 
 def _role(name: str, roles: Mapping[str, str]) -> str:
-    """The rules that have the name, or the last part of it; what else it is."""
+    """Return the role of a name or of its last component, or else a generic description."""
     known = roles.get(name) or roles.get(name.rpartition(".")[2])
     return known or ("a word" if name.isidentifier() else "no name")
 
@@ -227,7 +227,7 @@ def _is_known(text: str) -> bool:
 
 
 def _plain(value: Any) -> Any:
-    """A value that can be compared: containers as lists, all else as text."""
+    """Convert a value for comparison: sequences and sets become lists, and scalars strings."""
     if isinstance(value, Mapping):
         return {str(key): _plain(item) for key, item in value.items()}
     if isinstance(value, (list, tuple, set)):

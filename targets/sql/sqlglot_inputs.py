@@ -1,4 +1,5 @@
-"""Inputs for sqlglot: statements that vendors document, changed a little, with their dialect."""
+"""Generates inputs for sqlglot: a dialect and a documented statement, sometimes slightly
+changed."""
 
 from __future__ import annotations
 
@@ -22,9 +23,9 @@ OFTEN: Final = tuple(
     for number in range(len(DIALECTS))
     for _ in range(5 if 0 < number <= DIALECTS.index("teradata") else 1)
 )
-"""Numbers of dialects; those with a grammar of their own are likelier."""
+"""The dialect indexes to choose from. Dialects with their own grammar appear more often."""
 OPERATIONS: Final = (0, 0, 0, 0, 1, 1, 2, 3)
-"""Numbers of operations, of those subjects that have so many; the first is the likeliest."""
+"""The operation indexes to choose from. The first operation is the most likely."""
 BREAKERS: Final = (
     *("(", ")", "[", "]", "{", "}", ":", "::", ".", ",", "@", "$", "*", "?", "'", '"', "`", "''"),
     *("e''", "--", "/*", "*/", ";", "#", "\\", "$$", "=>", "->", "<", "|", "1", "AS", "SELECT"),
@@ -42,15 +43,15 @@ FURTHER: Final = (
     " OVER (x1)",
     ")",
 )
-"""What may follow a closed bracket, somewhere."""
+"""Fragments that may follow a closing bracket in some context."""
 MAX_TOKENS: Final = 400
 
 
 def build(draw: Draw) -> bytes:
-    """A statement of some dialect, sometimes with a change that no grammar knows."""
+    """Generate a statement of a random dialect, sometimes with a comment or a syntax error."""
     number = _dialect(draw)
     rules = grammar(DIALECTS[number])
-    # Every second statement has something that not all dialects have, each as often.
+    # Half of the statements use a dialect-specific alternative, and each is equally likely.
     through = draw.choice(rules.special) if draw.chance(0.5) else None
     text = rules.write(draw, budget=draw.choice((6, 8, 12, 20, 40)), through=through)
     if draw.chance(0.15):
@@ -61,7 +62,7 @@ def build(draw: Draw) -> bytes:
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes. It depends only on the arguments."""
     draw = drawing.from_random(random)
     body, choices = divide(data)
     if not body.strip() or draw.chance(0.55):
@@ -81,7 +82,7 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Pieces of an input that a minimizer removes whole: tokens, and the choices as one."""
+    """Split an input for the minimizer into tokens, with all option bytes as one piece."""
     body, choices = divide(data)
     pieces = [piece.encode("utf-8", "surrogateescape") for piece in _cut(body)]
     return [*pieces, SEPARATOR + choices] if len(body) < len(data) else pieces
@@ -101,7 +102,7 @@ def _input(text: str, number: int, draw: Draw) -> bytes:
 
 
 def _regrown(text: str, rules: Productions, draw: Draw) -> str:
-    """Another instance in the place of one rule's; all of it where the grammar does not know it."""
+    """Regenerate one part of the derivation, or the whole text if the grammar does not match it."""
     match = rules.match(text)
     if match is None:
         return rules.write(draw)
@@ -112,14 +113,14 @@ def _regrown(text: str, rules: Productions, draw: Draw) -> str:
 
 
 def commented(text: str, draw: Draw) -> str:
-    """A comment between two tokens."""
+    """Insert a comment between two tokens."""
     ends = [found.end() for found in TOKEN.finditer(text)]
     at = draw.choice(ends[:MAX_TOKENS]) if ends else 0
     return f"{text[:at]} {draw.choice(COMMENTS)} {text[at:]}"
 
 
 def broken(text: str, draw: Draw) -> str:
-    """Tokens left out, doubled, exchanged, or taken from another dialect; or cut off."""
+    """Delete, duplicate, swap or insert tokens, or truncate the text."""
     pieces = TOKEN.findall(text)[:MAX_TOKENS]
     for _ in range(draw.integer(1, 3)):
         if not pieces:
@@ -148,7 +149,7 @@ def broken(text: str, draw: Draw) -> str:
 
 
 def followed(text: str, draw: Draw) -> str:
-    """Something more behind a closed bracket."""
+    """Insert a fragment after a closing bracket."""
     pieces = TOKEN.findall(text)
     _follow(pieces, draw)
     return "".join(pieces)

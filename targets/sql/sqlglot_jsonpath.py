@@ -1,4 +1,4 @@
-"""Operations of sqlglot's JSONPath: parsed and written, and put into the SQL of a dialect."""
+"""The operations of sqlglot's JSONPath support: round trips, and extraction in each dialect."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def sqlglot_jsonpath() -> Implementation:
-    """JSONPath of sqlglot."""
+    """Return the adapter for sqlglot's JSONPath parser."""
     paths = _Paths()
     return Implementation(
         name="sqlglot-jsonpath",
@@ -30,20 +30,22 @@ class _Paths:
         self._exp: Any = exp
 
     def _read(self, text: str) -> Any:
-        """The tree of a path. What else than the documented error comes, comes from one of many
-        places that read on after the last token, all of them the same few lines: the construct
-        that is not finished tells them apart."""
+        """Parse a path, and convert an undocumented error to a Violation.
+
+        Many callers read past the last token through the same few lines, so the stack does not
+        identify the bug. The unfinished construct does.
+        """
         try:
             return self._parse(text)
         except self._sqlglot.refused:
             raise
         except Exception as error:
-            # Whatever is not documented is the finding: it gets a name that tells causes apart.
+            # Any undocumented error is a finding. Its key includes the cause.
             told = f"jsonpath: {type(error).__name__} within {unfinished(text)}"
             raise Violation(told, f"{text!r}: {error!r}") from None
 
     def path(self, text: str, _choices: Choices) -> str | None:
-        """A path is refused with the documented error, or written as an equal path."""
+        """Check that a path is rejected with the documented error or survives a round trip."""
         try:
             tree = self._read(text)
         except self._sqlglot.refused as error:
@@ -51,7 +53,8 @@ class _Paths:
                 reason = str(error).partition(".")[0].partition("at index")[0].strip()
                 raise Violation(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
             return None
-        written = tree.sql()[1:-1].replace("''", "'")  # it is written as a literal of SQL
+        # Sqlglot writes the path as an SQL string literal.
+        written = tree.sql()[1:-1].replace("''", "'")
         try:
             again = self._read(written)
         except self._sqlglot.refused as error:
@@ -63,7 +66,7 @@ class _Paths:
         return None
 
     def extract(self, text: str, choices: Choices) -> str | None:
-        """An extraction by this path is written in every dialect that knows it."""
+        """Check that a dialect can parse the JSON extraction that sqlglot writes for this path."""
         sqlglot = self._sqlglot
         name = choices.choice(DIALECTS)
         target = choices.choice(DIALECTS)
@@ -87,7 +90,7 @@ class _Paths:
 
 
 def unfinished(text: str) -> str:
-    """The brackets of a text that nothing closes, the outermost first, at most three."""
+    """Describe the two outermost unclosed brackets of a path and any unclosed string."""
     waiting: list[str] = []
     quote = ""
     for at, letter in enumerate(text):

@@ -1,4 +1,4 @@
-"""A query that sqlglot optimizes, or writes in another dialect and back, has the same rows."""
+"""Checks that a query returns the same rows after sqlglot optimizes or transpiles it."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 RULES: Final = ("optimize", "qualify", "simplify", "normalize", "unnest_subqueries")
 ADDING: Final = frozenset(("tsql", "fabric"))
-"""Dialects that join texts by the sign that adds numbers: only types could tell."""
+"""The dialects that concatenate with `+`, which only types could distinguish from addition."""
 RULES_OF_QUALIFIED: Final = ("merge_subqueries", "pushdown_predicates", "pushdown_projections")
 
 
 def sqlglot_optimize() -> Implementation:
-    """The optimizer of sqlglot, as a whole and rule by rule."""
+    """Return the adapter for sqlglot's optimizer, as a whole and rule by rule."""
     optimizer = _Optimizer()
     operations: Mapping[str, Operation] = {
         **{name: functools.partial(optimizer.run, name) for name in (*RULES, *RULES_OF_QUALIFIED)},
@@ -41,7 +41,7 @@ class _Optimizer:
         }
 
     def run(self, name: str, text: str, _choices: Choices) -> str | None:
-        """See `Operation`. Only queries that mean the same everywhere are compared."""
+        """Apply one optimizer rule. Rows are compared only for queries of the portable grammar."""
         rule = self._rules.get(name)
         known = QUERIES.match(text, "query") is not None
         try:
@@ -67,9 +67,9 @@ class _Optimizer:
         return None
 
     def through(self, text: str, choices: Choices) -> str | None:
-        """Written in another dialect and back again, a query has the same rows.
+        """Check that a query returns the same rows after transpiling it to a dialect and back.
 
-        So a word, an order or a default that is told wrongly shows without the other database.
+        This finds a mistranslated keyword, order or default without running the other database.
         """
         sqlglot = self._sqlglot
         name = choices.choice(list(sqlglot.dialects))
@@ -78,10 +78,10 @@ class _Optimizer:
         known = QUERIES.match(text, "query") is not None
         try:
             trees = sqlglot.parse(text, "sqlite")
-            # What the other dialect has no words for is said, and not compared.
+            # sqlglot raises an error for anything that the dialect lacks, so that is not compared.
             there = sqlglot.write(trees, name, unsupported_level=sqlglot.raising)
         except sqlglot.refused:
-            return None  # what is refused is the business of the other operations
+            return None  # the other operations check rejections
         try:
             others = sqlglot.parse(there, name)
             back = sqlglot.write(others, "sqlite")
@@ -90,7 +90,8 @@ class _Optimizer:
                 told = f"through: {name or 'sqlglot'} refuses what is written: {reason(error)}"
                 raise Violation(told, f"{text!r} became {there!r}: {error}") from None
             return None
-        # Functions that sqlglot does not know are promised to stay as they are.
+        # sqlglot keeps unknown functions unchanged, so a new unknown function cannot translate
+        # back.
         if known and _unknown(others) <= _unknown(trees):
             self._compare(f"through: {name or 'sqlglot'}", text, back)
         return None
@@ -99,7 +100,7 @@ class _Optimizer:
         try:
             before = self._database.rows(text)
         except sqlite3.Error:
-            return  # a name that is not there, or too long
+            return  # the query uses an unknown name or takes too long
         try:
             after = self._database.rows(written)
         except sqlite3.OperationalError as error:
@@ -115,25 +116,28 @@ class _Optimizer:
 
 
 def _unknown(trees: list[Any]) -> set[str]:
-    """The functions that are no more to sqlglot than names."""
+    """Return the names of the functions that sqlglot does not know."""
     steps = (step for tree in trees for step in tree.walk())
     nodes = (step[0] if isinstance(step, tuple) else step for step in steps)
     return {str(node.this).upper() for node in nodes if type(node).__name__ == "Anonymous"}
 
 
 def _missing(error: Exception) -> str:
-    """The function that SQLite does not have, if that is what is wrong."""
+    """Return a suffix with the name of the function that SQLite lacks, or "" for other errors."""
     found = re.fullmatch(r"no such function: (\w+)", str(error))
     return f": {found[1].upper()}" if found else ""
 
 
 def _is_ambiguous(error: Exception) -> bool:
-    """Whether a name could not be resolved, which SQLite says, too, or takes another way."""
+    """Return whether a column could not be resolved.
+
+    SQLite rejects or resolves those differently.
+    """
     return "olumn" in str(error)
 
 
 def _rule(name: str) -> Callable[[Any], Any] | None:
-    """A rule of the optimizer that takes a tree; None where the release has it not."""
+    """Return an optimizer rule as a function of a tree, or None if the release lacks it."""
     try:
         module = importlib.import_module(
             f"sqlglot.optimizer.{name.replace('optimize', 'optimizer')}"

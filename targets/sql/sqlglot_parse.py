@@ -1,7 +1,8 @@
-"""Operations of sqlglot's parser and generator: there and back in one dialect, or into another.
+"""The operations of sqlglot's parser and generator: round trips and transpilation.
 
-sqlglot promises the meaning of valid SQL, and nothing of invalid SQL but its own errors. So a text
-that is refused or changed counts only if the dialect's grammar says that the vendor documents it.
+sqlglot preserves the meaning of valid SQL. For invalid SQL it guarantees only that it raises its
+own errors. A rejected or changed text therefore counts only if it matches the grammar of the
+vendor's documented syntax.
 """
 
 from __future__ import annotations
@@ -23,18 +24,19 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 _UNWRITTEN: Final = re.compile(r"(?:Unsupported expression type |class '[\w.]+\.)(\w+)")
 _MISSING: Final = re.compile(r"'(\w+)' missing for <class '[\w.]+\.(\w+)'>")
 WAYS: Final = ("plain", "plain", "pretty", "quoted", "copied", "pickled", "dumped")
-"""What happens to a tree between parser and generator, and how it is written."""
+"""The ways to copy a tree between parser and generator, and the generator's options."""
 
 
 class Sqlglot:
-    """The package, whatever its release: what it lacks is left out."""
+    """A wrapper for any release of sqlglot, which omits the features that the release lacks."""
 
     def __init__(self) -> None:
         import sqlglot
         from sqlglot import errors
         from sqlglot.dialects import dialect
 
-        logging.getLogger("sqlglot").setLevel(logging.CRITICAL)  # warnings say what is unsupported
+        # It warns about all unsupported syntax.
+        logging.getLogger("sqlglot").setLevel(logging.CRITICAL)
         self.package = sqlglot
         self.refused: type[Exception] = errors.SqlglotError
         self.raising = errors.ErrorLevel.RAISE
@@ -47,25 +49,26 @@ class Sqlglot:
         for name in DIALECTS:
             try:
                 found = dialect.Dialect.get_or_raise(name)
-            except ValueError:  # a dialect that this release does not know
+            except ValueError:  # this release lacks the dialect
                 continue
-            # Old releases return the class, later ones an object of it.
+            # Old releases return the class, and later releases return an instance.
             self.dialects[name] = found() if isinstance(found, type) else found
 
     def pick(self, choices: Choices) -> str:
-        """The dialect that an input names, or the one of no vendor."""
+        """Return the dialect that the input selects, or the generic dialect if that is
+        unavailable."""
         name = choices.choice(DIALECTS)
         return name if name in self.dialects else ""
 
     def parse(self, text: str, name: str) -> list[Any]:
-        """The trees of all statements; sqlglot's own errors escape."""
+        """Return the trees of all statements. sqlglot's own errors propagate."""
         return [tree for tree in self.dialects[name].parse(text) if tree is not None]
 
     def write(self, trees: list[Any], name: str, **options: Any) -> str:
-        """The SQL of these statements.
+        """Generate the SQL of these statements.
 
-        Violation where the generator knows no way to write a node: one line of it raises that for
-        all nodes, which are as many bugs.
+        Raise Violation if the generator cannot write a node. One line raises that error for all
+        node types, although each type is a separate bug.
         """
         try:
             return "; ".join(tree.sql(dialect=name or None, **options) for tree in trees)
@@ -77,7 +80,7 @@ class Sqlglot:
 
 
 def sqlglot_parse() -> Implementation:
-    """Parser and generator of sqlglot."""
+    """Return the adapter for sqlglot's parser and generator."""
     sqlglot = Sqlglot()
     operations: Mapping[str, Operation] = {
         "roundtrip": RoundTrip(sqlglot),
@@ -87,13 +90,13 @@ def sqlglot_parse() -> Implementation:
 
 
 class RoundTrip:
-    """Parses, writes, parses again: the same tree, the same text, nothing lost."""
+    """Parses, writes and parses again, and checks that no grouping or name is lost."""
 
     def __init__(self, sqlglot: Sqlglot) -> None:
         self._sqlglot = sqlglot
 
     def __call__(self, text: str, choices: Choices) -> str | None:
-        """See `Operation`."""
+        """Run the round trip in the dialect that the input selects."""
         sqlglot = self._sqlglot
         name = sqlglot.pick(choices)
         way = choices.choice(WAYS)
@@ -118,7 +121,7 @@ class RoundTrip:
         return None
 
     def _is_by_comment(self, text: str, name: str, way: str) -> bool:
-        """Whether nothing is wrong with the same text without comments."""
+        """Return whether the round trip succeeds once the comments are removed."""
         bare = COMMENT.sub(" ", text)
         if bare == text:
             return False
@@ -130,7 +133,7 @@ class RoundTrip:
         return self._problem(bare, trees, written, name, way) is None
 
     def _require_undocumented(self, text: str, name: str, error: Exception) -> None:
-        """Violation when the vendor documents what was refused."""
+        """Raise Violation if the rejected text is syntax that the vendor documents."""
         match = grammar(name).match(text)
         if match is None:
             return
@@ -148,10 +151,10 @@ class RoundTrip:
     def _problem(
         self, text: str, trees: list[Any], written: str, name: str, way: str
     ) -> tuple[str, str] | None:
-        """What is wrong with the text written, and details."""
+        """Return the problem with the generated text and its details, or None if there is none."""
         sqlglot = self._sqlglot
         if any(type(tree).__name__ == "Command" for tree in trees):
-            return None  # kept as text because it is not supported, as a warning said
+            return None  # sqlglot keeps an unsupported statement as plain text and warns about it
         try:
             again = sqlglot.parse(written, name)
         except sqlglot.refused as error:
@@ -165,14 +168,14 @@ class RoundTrip:
         if lost:
             return f"{_node(trees)} loses a name", ", ".join(lost)
         if way == "pretty" or "--" in text or "/*" in text:
-            return None  # where comments go is not promised
+            return None  # sqlglot does not guarantee where comments end up
         return self._unsettled(again, written, name)
 
     def _unsettled(self, again: list[Any], written: str, name: str) -> tuple[str, str] | None:
-        """What is wrong when a text that sqlglot wrote is read and written again, and once more.
+        """Return the problem if sqlglot's output does not reach a fixed point, or else None.
 
-        It promises no shortest way: `a IS NOT TRUE` may become `NOT a IS TRUE` when it is written
-        again. But a text must settle then, with the same names and operands.
+        The output may change once: `a IS NOT TRUE` may become `NOT a IS TRUE` when it is written
+        again. After that it must be stable, with the same names and operands.
         """
         sqlglot = self._sqlglot
         second = sqlglot.write(again, name)
@@ -189,20 +192,20 @@ class RoundTrip:
 
 
 class Transpile:
-    """Writes standard SQL in another dialect, which must be able to read it."""
+    """Transpiles SQL to another dialect, whose parser must accept the result."""
 
     def __init__(self, sqlglot: Sqlglot) -> None:
         self._sqlglot = sqlglot
 
     def __call__(self, text: str, choices: Choices) -> str | None:
-        """See `Operation`."""
+        """Transpile between the two dialects that the input selects."""
         sqlglot = self._sqlglot
         source, target = sqlglot.pick(choices), sqlglot.pick(choices)
         try:
             trees = sqlglot.parse(text, source)
             written = sqlglot.write(trees, target)
         except sqlglot.refused:
-            return None  # what is refused is the business of the round trip
+            return None  # the round trip checks rejections
         if any(type(tree).__name__ == "Command" for tree in trees):
             return None
         told = f"transpile: {source or 'sqlglot'} to {target or 'sqlglot'}"
@@ -236,13 +239,13 @@ def _options(way: str) -> dict[str, Any]:
 
 
 def _where(text: str, error: Exception, match: Match) -> str:
-    """The rules of the grammar that the refused place belongs to, the reason, and the token."""
+    """Describe a parse error by the grammar rules at its position, its reason and its token."""
     errors = getattr(error, "errors", None) or [{}]
     line, column = errors[0].get("line"), errors[0].get("col")
     if not line or not column:
         return reason(error)
     lines = text.splitlines(keepends=True)
-    # The column is that of the token's last character.
+    # sqlglot reports the column of the token's last character.
     at = min(sum(map(len, lines[: line - 1])) + column - 1, len(text) - 1)
     path = match.path(at)
     token = "" if path[-1].endswith("type") else f" at {_token(text, at)}"
@@ -250,7 +253,7 @@ def _where(text: str, error: Exception, match: Match) -> str:
 
 
 def _token(text: str, at: int) -> str:
-    """What stands there, without what was drawn: a keyword, a sign by its name, or a kind."""
+    """Describe the token at `at` without generated data: a keyword, a symbol's name or a kind."""
     if text[at].isalpha():
         word = re.search(r"\w*\Z", text[: at + 1])
         return (word[0] if word else "").upper()
@@ -260,7 +263,7 @@ def _token(text: str, at: int) -> str:
 
 
 def reason(error: Exception) -> str:
-    """What sqlglot says, without what comes from the text."""
+    """Return sqlglot's error message without the parts that come from the input."""
     errors = getattr(error, "errors", None)
     told = str(errors[0].get("description") if errors else error)
     missing = _MISSING.search(told)
@@ -279,12 +282,13 @@ def _strings(trees: list[Any]) -> list[str]:
     found = []
     for tree in trees:
         for step in tree.walk():
-            node = step[0] if isinstance(step, tuple) else step  # a tuple until release 23
+            # `walk` yields tuples up to release 23.
+            node = step[0] if isinstance(step, tuple) else step
             if type(node).__name__ == "Literal" and node.args.get("is_string"):
                 found.append(node.args["this"])
     return found
 
 
 def _plain(text: str, name: str) -> bool:
-    """Whether a text of standard SQL has strings that stay the same in any dialect."""
+    """Return whether `text` is standard SQL whose strings mean the same in every dialect."""
     return grammar("").match(text) is not None and (name not in BACKSLASHES or "\\" not in text)

@@ -1,7 +1,7 @@
-"""Trees of sqlglot: which operands belong to which operator, and which names are there.
+"""Compares the operator grouping and the names in sqlglot's trees.
 
-Whole trees cannot be compared: sqlglot writes much in another way that means the same. But where
-no operator comes or goes, the same operands must belong together before and after.
+Whole trees cannot be compared, because sqlglot often writes an equivalent form. But if no operator
+is added or removed, each operator must keep its operands.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ OPERATORS: Final = frozenset(
     )
 )
 _NAME: Final = re.compile(r"(?<![A-Za-z0-9_$])(?:[tcxfs][1-3])(?![A-Za-z0-9_$])", re.IGNORECASE)
-"""Between dollars stands no name, but what a text begins and ends with."""
+"""A name that the grammars generate. A tag between dollar signs is not a name."""
 COMMENT: Final = re.compile(r"/\*.*?\*/|--[^\n]*", re.DOTALL)
 
 
 def regrouped(before: list[Any], after: list[Any]) -> str | None:
-    """An operator whose operands are others after than before, by its class and theirs; or None.
+    """Return the classes of an operator whose operands changed and of its nested operator.
 
-    None also where operators or operands came or went: then grouping says nothing.
+    Return None if the grouping is unchanged, or if operators or operands were added or removed.
     """
     lost = _groups(before)
     found = _groups(after)
@@ -43,7 +43,7 @@ def regrouped(before: list[Any], after: list[Any]) -> str | None:
 
 
 def _groups(trees: list[Any]) -> collections.Counter[str]:
-    """The shapes of all expressions that no operator stands above."""
+    """Count the shapes of all expressions that are not the operand of an operator."""
     return collections.Counter(shape for tree in trees for shape in _outermost(tree))
 
 
@@ -66,7 +66,7 @@ def _outermost(value: Any) -> Iterator[str]:
 
 
 def _shape(value: Any, inner: list[Any]) -> str:
-    """Operators and what they stand above; what lies below other things goes into `inner`."""
+    """Return the operator structure as text. Children of other nodes are appended to `inner`."""
     name = type(value).__name__
     if name in ("Paren", "Column", "Identifier", "Literal", "Var", "Parameter", "Placeholder"):
         this = value.args.get("this")
@@ -79,7 +79,7 @@ def _shape(value: Any, inner: list[Any]) -> str:
     operands = []
     for key, item in value.args.items():
         if key in ("to", "format"):
-            continue  # a type is no operand
+            continue  # a type or format is not an operand
         for operand in item if isinstance(item, list) else [item]:
             if hasattr(operand, "args"):
                 operands.append(_shape(operand, inner))
@@ -87,6 +87,6 @@ def _shape(value: Any, inner: list[Any]) -> str:
 
 
 def lost_names(text: str, written: str) -> list[str]:
-    """The names of the grammars that `text` has, outside comments, and `written` has not."""
+    """Return the generated names that occur in `text`, outside comments, but not in `written`."""
     before = {name.lower() for name in _NAME.findall(COMMENT.sub(" ", text))}
     return sorted(before - {name.lower() for name in _NAME.findall(written)})

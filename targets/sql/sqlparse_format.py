@@ -1,7 +1,7 @@
-"""sqlparse.format with every documented option: blanks change, and what an option says; no more.
+"""Checks that `sqlparse.format` changes only whitespace and what its options specify.
 
-What must be the same before and after is read by `scan`, and only where all dialects read a text
-alike: no backslash, no `#`, nothing that is never closed.
+The tokens before and after are compared with `scan`. That applies only to texts that all dialects
+tokenize alike, which have no backslash, no `#` and no unclosed token.
 """
 
 from __future__ import annotations
@@ -39,21 +39,25 @@ VALUES: Final[tuple[tuple[str, tuple[Any, ...]], ...]] = (
     ("indent_columns", (True, "x")),
     ("indent_after_first", (True,)),
 )
-"""Options that are not switches, each with values that have a meaning, then some that have none.
-`right_margin` is left out: no document names it, and it says that it is not implemented."""
+"""The non-Boolean options, each with valid values followed by some invalid values.
+
+`right_margin` is omitted, because it is undocumented and not implemented.
+"""
 
 MEANINGLESS: Final[tuple[Any, ...]] = (
     *(None, "", "x", "1", b"x", 0, 1, -1, 1.5, math.inf, math.nan, True, (), [], {}, [1], object),
 )
-"""Values that mean nothing for most options."""
+"""Values that are invalid for most options."""
 NAMES: Final = (*(name for name, _ in VALUES), *SWITCHES, "truncate_char")
 ROOM: Final = 400
-"""Frames that formatting may take: sqlparse allows 100 levels of nesting, for which the option that
-needs most needs 318."""
+"""The stack frames allowed for formatting.
+
+sqlparse allows 100 levels of nesting, for which the most demanding option needs 318 frames.
+"""
 _MINOR: Final = frozenset(
     ("wrap_after", "indent_width", "indent_tabs", "comma_first", "compact", "indent_after_first")
 )
-"""Options that say how to do what another option says to do."""
+"""The options that only adjust the effect of another option."""
 _HINTS: Final = ("/*+", "--+")
 _ESCAPE: Final = re.compile(r"\\([\s\S])")
 _PHP: Final = re.compile(r'\$sql\d* {0,2}(?:\.=|=) *"')
@@ -72,7 +76,7 @@ _PYTHON_ESCAPES: Final = {
 
 
 def format_(text: str, choices: Choices) -> None:
-    """Format with the options that the choices say."""
+    """Format `text` with the options that the input selects, and check the result."""
     options = drawn(choices)
     try:
         with little_room(ROOM):
@@ -89,7 +93,7 @@ def format_(text: str, choices: Choices) -> None:
 
 
 def misuse(text: str, choices: Choices) -> None:
-    """Format with options of values that mean nothing: one error is documented for those."""
+    """Format with invalid option values, which may raise only the documented SQLParseError."""
     options: Options = {}
     for _ in range(1 + choices.integer(0, 2)):
         name = choices.choice(NAMES)
@@ -99,7 +103,7 @@ def misuse(text: str, choices: Choices) -> None:
 
 
 def drawn(choices: Choices) -> Options:
-    """Options, none by default."""
+    """Read format options from the option bytes. The default is no options."""
     switches, valued = choices.integer(0, 255), choices.integer(0, 255)
     options: Options = {name: True for bit, name in enumerate(SWITCHES) if switches & 1 << bit}
     for bit, (name, values) in enumerate(VALUES):
@@ -109,12 +113,12 @@ def drawn(choices: Choices) -> Options:
 
 
 def ink(text: str) -> str:
-    """All that is not blank."""
+    """Return `text` without whitespace."""
     return "".join(text.split())
 
 
 def require_kept(text: str, result: str, options: Options) -> None:
-    """Violation when more than blanks, and what the options name, has changed."""
+    """Raise Violation if formatting changed more than whitespace and what the options specify."""
     broken = _broken(text, result, options)
     if not broken:
         return
@@ -128,7 +132,7 @@ def require_kept(text: str, result: str, options: Options) -> None:
 
 
 def _broken(text: str, result: str, options: Options) -> str:
-    """What is broken, in a few words; empty: nothing."""
+    """Describe in a few words what formatting broke, or return "" if nothing is broken."""
     old, new = scan.scan(text), scan.scan(result)
     recased = "keyword_case" in options or "identifier_case" in options
     if recased and not text.isascii():
@@ -151,7 +155,7 @@ def _is_comment(piece: Piece) -> bool:
 
 
 def _meaning(pieces: list[Piece], options: Options, *, recased: bool) -> list[Piece]:
-    """What must be the same: tokens in order, without what the options change."""
+    """Return the tokens that must be preserved, without the differences that the options allow."""
     truncated = "truncate_strings" in options
     found: list[Piece] = []
     for piece in pieces:
@@ -165,7 +169,7 @@ def _meaning(pieces: list[Piece], options: Options, *, recased: bool) -> list[Pi
 
 
 def _change(before: list[Piece], after: list[Piece]) -> str:
-    """In a few words what became of the first token that is not the same."""
+    """Describe in a few words what happened to the first token that differs."""
     at = sum(
         1
         for _ in itertools.takewhile(
@@ -188,7 +192,7 @@ def _change(before: list[Piece], after: list[Piece]) -> str:
 
 
 def _require_source(text: str, result: str, options: Options, reader: Callable[[str], str]) -> None:
-    """Source of another language gives back the formatted text when it is run."""
+    """Check that the generated Python or PHP code evaluates to the formatted text."""
     try:
         plain = sqlparse.format(text, **options)
     except SQLParseError:
@@ -203,7 +207,7 @@ def _require_source(text: str, result: str, options: Options, reader: Callable[[
 
 
 def python(source: str) -> str:
-    """The text that `sql = '…'`, once or more often, gives when it is run."""
+    """Return the text that one or more Python assignments `sql = '…'` evaluate to."""
     values: list[str] = []
     at = 0
     while gap := _PYTHON_GAP.match(source, at):
@@ -216,7 +220,7 @@ def python(source: str) -> str:
         at = closing.end()
         values.append(_unescaped(source[opening + 1 : at - 1], _PYTHON_ESCAPES))
     try:
-        # A text with NUL is no SQL, and no Python source can have one: nothing is promised of it.
+        # NUL is valid in neither SQL nor Python source, so it does not count as a bug.
         ast.parse(source.replace("\0", " "))
     except (SyntaxError, ValueError, MemoryError) as error:
         reason = "a text over lines" if "unterminated" in str(error) else "its layout"
@@ -225,7 +229,7 @@ def python(source: str) -> str:
 
 
 def php(source: str) -> str:
-    """The text that `$sql = "…";`, once or more often, gives when it is run."""
+    """Return the text that one or more PHP assignments `$sql = "…";` evaluate to."""
     values: list[str] = []
     at = 0
     while source[at:].strip():
@@ -242,7 +246,7 @@ def php(source: str) -> str:
 
 
 def _php_text(source: str, at: int) -> tuple[str, int]:
-    """The value of a text in double quotes, and the index behind it."""
+    """Return the value of a double-quoted PHP string and the offset after it."""
     found = _PHP_TEXT.match(source, at)
     if found is None:
         raise Violation("format: a text in php source is never closed")
@@ -252,7 +256,7 @@ def _php_text(source: str, at: int) -> tuple[str, int]:
 
 
 def _unescaped(text: str, escapes: dict[str, str]) -> str:
-    """The value of a text between its quotes; a backslash before any other character stays."""
+    """Resolve the given escape sequences. A backslash before any other character is kept."""
     return _ESCAPE.sub(lambda found: escapes.get(found[1], found[0]), text)
 
 

@@ -1,6 +1,6 @@
-"""How sqlparse groups tokens: in statements of a small grammar each rule is a group of its own.
+"""Checks sqlparse's token groups against the derivation of a statement in a small grammar.
 
-Nothing here parses SQL a second time: the grammar's rules are named as the classes of groups.
+Each grammar rule corresponds to a group class, so no second SQL parser is needed.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ CLASSES: Final[Mapping[str, str]] = {
     **{"parenthesis": "Parenthesis", "where": "Where", "comparison": "Comparison"},
     **{"values": "Values", "typed_literal": "TypedLiteral"},
 }
-"""Rules → the classes of sqlparse.sql that group what they write."""
+"""Maps grammar rules to the classes in `sqlparse.sql` that must group their text."""
 _OTHER_BLANKS: Final = re.compile(r"[^\S ]|  ")
-"""Blanks that keywords of several words may not know: another cause than the words."""
+"""Whitespace other than one space. Multi-word keywords may fail on it, which is a separate bug."""
 
 
 def groups(text: str, _choices: Choices) -> None:
-    """Each rule's text is a group of its class, and what is in it answers for itself."""
+    """Check that each rule's text is a group of the right class, with correct accessors."""
     match = match_statement(text)
     if match is None:
         return
@@ -39,7 +39,7 @@ def groups(text: str, _choices: Choices) -> None:
     for part, above in _parts(match, "statement"):
         wanted = CLASSES.get(part.rule)
         if wanted is None or (wanted == "TypedLiteral" and above == "function"):
-            continue  # an argument on its own is none
+            continue  # sqlparse does not group a typed literal that is the only argument
         inside = text[part.start : part.end]
         group = found.get((wanted, inside))
         if group is None:
@@ -50,7 +50,7 @@ def groups(text: str, _choices: Choices) -> None:
 
 
 def _require_kinds(text: str) -> None:
-    """Words in capitals are the grammar's own, and those in small letters are names."""
+    """Check the statement type and token types: upper-case words are keywords, the others names."""
     (statement,) = sqlparse.parse(text)
     verb = text.split(maxsplit=1)[0]
     if statement.get_type() != verb:
@@ -73,14 +73,14 @@ def _all(text: str) -> Iterator[Any]:
 
 
 def _parts(match: Match, above: str) -> Iterator[tuple[Match, str]]:
-    """All parts, the innermost first, each with the rule that it is in."""
+    """Yield all parts, innermost first, each with the enclosing rule that forms a group."""
     for part in match.parts:
         yield from _parts(part, part.rule if part.rule in CLASSES else above)
         yield part, above
 
 
 def _told(part: Match, text: str) -> str:
-    """The rule, and the operator or keyword that is the grammar's own."""
+    """Describe a part by its rule and, if it has one, its operator."""
     for inner in part.parts:
         if inner.rule in ("operator", "compared"):
             return f"{part.rule} by {' '.join(text[inner.start : inner.end].split())}"
@@ -117,7 +117,7 @@ def _require_answers(part: Match, group: Any, text: str) -> None:
 
 
 def _nested(part: Match, text: str) -> int:
-    """The branches of cases within a case."""
+    """Count the branches of the CASE expressions nested in a CASE expression."""
     return sum(
         text[below.start : below.end].count(word)
         for below in part.walk()

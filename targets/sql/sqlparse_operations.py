@@ -1,7 +1,7 @@
-"""What sqlparse is asked to do: split, parse, lex, and walk the tree; formatting has its own file.
+"""The operations of sqlparse, including lexing, parsing and walking the tree.
 
-Documented: SQLParseError for what is too deep, too long, or an option of no meaning. Whatever it
-is given comes back: nothing that is not blank is lost between statements or in the tree.
+sqlparse documents SQLParseError for input that is too deep or too long, and for invalid options. It
+must preserve its input: only whitespace may be lost between statements or in the tree.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from fuzzfarm.targets.sql.sqlparse_split import is_certain, split
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ROOM: Final = 150
-"""Frames that parsing may take: sqlparse allows 100 levels of nesting, for which it needs 113."""
+"""The stack frames allowed for parsing. sqlparse needs 113 for its limit of 100 nesting levels."""
 _TYPES: Final = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE", "DROP", "ALTER"})
 _BLOCKS: Final = frozenset(("case", "begin", "if", "for", "foreach", "loop", "while", "end"))
 _DOTTED: Final = re.compile(r"[a-z]\w*(?:\.[a-z]\w*)+")
@@ -41,7 +41,7 @@ _CALL: Final = re.compile(rf"foo\({_ARGUMENT}(?:,{_ARGUMENT})*\)")
 
 
 def operations() -> dict[str, Operation]:
-    """By name; `format` first, as it uses all the others."""
+    """Return the operations by name. `format` is first, because it exercises all the others."""
     return {
         "format": format_,
         "split": Knowing(split, is_certain),
@@ -54,13 +54,13 @@ def operations() -> dict[str, Operation]:
 
 
 def lex(text: str, _choices: Choices) -> None:
-    """Tokens join to the text."""
+    """Check that the lexer's tokens join to the text."""
     if "".join(value for _, value in lexer.tokenize(text)) != text:
         raise Violation("total: the tokens of sqlparse do not join to the text")
 
 
 def parse(text: str, _choices: Choices) -> None:
-    """Statements join to the text, but for blanks at its end."""
+    """Check that the parsed statements join to the text, except for trailing whitespace."""
     _parsed(text)
 
 
@@ -77,7 +77,7 @@ def _parsed(text: str) -> tuple[Any, ...]:
 
 
 def walk(text: str, choices: Choices) -> None:
-    """Every documented question to every token of the tree has an answer."""
+    """Call every documented accessor on every token of the tree, and check the results."""
     statements = _parsed(text)
     nested = _is_nested(text)
     for statement in statements:
@@ -94,14 +94,15 @@ def walk(text: str, choices: Choices) -> None:
         if choices.flag():
             statement._pprint_tree(f=io.StringIO())
             statement.get_token_at_offset(len(str(statement)) // 2)
-    for statement in statements:  # at last: it fails for most functions, and must hide nothing
+    # This comes last, because it fails for most functions and would hide other bugs.
+    for statement in statements:
         for token in _all(statement):
             if hasattr(token, "get_window"):
                 token.get_window()
 
 
 def _is_nested(text: str) -> bool:
-    """Whether round brackets are certainly closed in order, and nothing else opens or closes."""
+    """Return whether the parentheses are balanced and the text has no block keywords."""
     depth = 0
     if not is_plain(text):
         return False
@@ -115,7 +116,7 @@ def _is_nested(text: str) -> bool:
 
 
 def _require_grouped(group: Any) -> None:
-    """No bracket opens in it, but for the one that it is if it is a Parenthesis."""
+    """Raise Violation if a group directly contains a `(` that is not its own as a Parenthesis."""
     own = 1 if type(group).__name__ == "Parenthesis" else 0
     opened = sum(token.ttype is tokens.Punctuation and token.value == "(" for token in group.tokens)
     if opened > own:
@@ -123,7 +124,7 @@ def _require_grouped(group: Any) -> None:
 
 
 def _all(statement: Any) -> Iterable[Any]:
-    """Every token of the tree, which must join to the statement and know its parent."""
+    """Yield every token of the tree, and check its parent links and that the leaves join up."""
     waiting = [statement]
     leaves: list[str] = []
     while waiting:
@@ -178,7 +179,7 @@ def _ask_special(token: Any, choices: Choices) -> None:
 
 
 def _require_type(statement: Any) -> None:
-    """The type of a statement that begins with a verb and a word is that verb."""
+    """Check that `get_type` returns the verb of a statement that starts with a verb and a word."""
     pieces = [piece for piece in scan(str(statement)[:200]) if not piece.text.isspace()][:2]
     if len(pieces) < 2 or not (pieces[0].kind == WORD and _is_operand(pieces[1])):
         return
@@ -189,7 +190,7 @@ def _require_type(statement: Any) -> None:
 
 
 def _require_list(statement: Any) -> None:
-    """A list of plain columns at the beginning has as many identifiers as columns."""
+    """Check that a leading list of simple columns has one identifier per column."""
     listed = _LIST.match(str(statement))
     if listed is None:
         return
@@ -206,7 +207,7 @@ def _is_operand(piece: Piece) -> bool:
 
 
 def _require_names(identifier: Any) -> None:
-    """The alias is the last word, and the real name the last of dotted ones."""
+    """Check that the alias is the last word, and the real name is the last dotted component."""
     text = str(identifier)
     aliased = _ALIASED.fullmatch(text)
     if aliased and identifier.get_alias() != aliased[1]:

@@ -1,7 +1,7 @@
-"""Check `sources`: sqlparse makes the same of a text from bytes, a stream, or its command line.
+"""The `sources` check: sqlparse gives the same result for bytes, streams and its command line.
 
-The command `sqlformat` rewrites people's files: it changes only those that it was told to, and none
-when it ends with an error.
+The `sqlformat` command rewrites users' files. It must change only the files that its arguments
+specify, and none that it fails on.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ OPTIONS: Final[dict[str, dict[str, Any]]] = {
     "--use_space_around_operators": {"use_space_around_operators": True},
     "--language python": {"output_format": "python"},
 }
-"""Options of the command → those of `sqlparse.format` that mean the same."""
+"""Maps command-line options to the equivalent options of `sqlparse.format`."""
 PRINTED: Final = "stdout"
 CALLS: Final = {
     "a": (0, (PRINTED,)),
@@ -46,18 +46,19 @@ CALLS: Final = {
     "a b -o b": (1, ()),
     "- --in-place": (1, ()),
 }
-"""Files of a call → its exit code, and where the result goes. `a` and `b` hold the text."""
+"""Maps file arguments to the expected exit code and outputs. `a` and `b` contain the text."""
 _ROOT: Final = own_folder("fuzzfarm-sqlformat-")
 
 
 def check(data: bytes, _subject: Implementation) -> None:
-    """Violation when the way by which a text comes changes what becomes of it."""
+    """Raise Violation if the result depends on how the text is passed to sqlparse."""
     text, choices = read(data)
     way = choices.choice((_require_command, _require_library))
     encoding = choices.choice(ENCODINGS)
-    if not encoding.startswith("utf"):  # so that changed bytes lead to all of its letters
+    # Decode the raw bytes, so that mutations reach every character of the encoding.
+    if not encoding.startswith("utf"):
         text = divide(data)[0].decode(encoding, "replace")
-    # Python's text files turn each line end into "\n", which is not the subject's doing.
+    # Python's text files convert every line ending to "\n", which is not the subject's fault.
     way(text.replace("\r", "\n").encode(encoding, "replace"), encoding, choices)
 
 
@@ -81,7 +82,8 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     try:
         result = sqlparse.format(text, **OPTIONS[options])
         result.encode(encoding)
-    except (SQLParseError, UnicodeEncodeError):  # a capital may be a letter that the encoding lacks
+    # The encoding may lack a character's upper-case form.
+    except (SQLParseError, UnicodeEncodeError):
         if PRINTED in places:
             return
         code, places = 1, ()
@@ -105,14 +107,14 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
 
 @functools.cache
 def _folder(pid: int) -> pathlib.Path:
-    """The folder of one process: forks of one parent work at the same time."""
+    """Return a scratch folder for one process, because forked workers run concurrently."""
     folder = _ROOT / str(pid)
     folder.mkdir(exist_ok=True)
     return folder
 
 
 def _sqlformat(line: str, source: bytes) -> tuple[int | None, str]:
-    """The exit code and output of the command; None where the release lacks these options."""
+    """Run `sqlformat` and return its exit code and output. The code is None for unknown options."""
     printed, usual = io.StringIO(), sys.stdin
     sys.stdin = io.TextIOWrapper(io.BytesIO(source))
     try:
@@ -120,7 +122,8 @@ def _sqlformat(line: str, source: bytes) -> tuple[int | None, str]:
             return cli.main(line.split()), printed.getvalue()
     except SystemExit:
         return None, ""
-    except (SQLParseError, UnicodeEncodeError):  # as Python ends then; the files tell the harm
+    # Python would exit with code 1; the files show any damage.
+    except (SQLParseError, UnicodeEncodeError):
         return 1, ""
     finally:
         sys.stdin = usual

@@ -1,4 +1,4 @@
-"""sqlparse.split: nothing is lost, and statements are cut where they end and nowhere else."""
+"""Checks that `sqlparse.split` loses no text and splits exactly at the ends of statements."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 @functools.cache
 def strips_semicolons() -> bool:
-    """Whether this release has that option."""
+    """Return whether this release has the `strip_semicolon` option."""
     return "strip_semicolon" in inspect.signature(sqlparse.split).parameters
 
 
 def split(text: str, choices: Choices) -> None:
-    """Split, with or without semicolons, as the choices say."""
+    """Split `text`, optionally stripping semicolons, and check the parts."""
     options: dict[str, Any] = {}
     if choices.flag() and strips_semicolons():
         options["strip_semicolon"] = True
@@ -42,7 +42,7 @@ def split(text: str, choices: Choices) -> None:
 
 
 def is_certain(text: str) -> bool:
-    """Whether a text has several statements, or blocks, and it is certain where they end."""
+    """Return whether `text` has several statements or a block, with unambiguous boundaries."""
     if ";" not in text or not is_plain(text):
         return False
     certain = statements(text)
@@ -54,7 +54,7 @@ def _has_blocks(part: Part) -> bool:
 
 
 def _require_cuts(text: str, parts: list[str]) -> None:
-    """Violation when statements that certainly end somewhere are cut elsewhere."""
+    """Raise Violation if sqlparse splits somewhere other than the unambiguous boundaries."""
     certain = statements(text)
     if certain is None:
         return
@@ -69,19 +69,19 @@ def _require_cuts(text: str, parts: list[str]) -> None:
 
 
 def _around(part: Part, at: int) -> tuple[str, ...]:
-    """The blocks that are open where a part was cut, innermost three, and what it begins with."""
+    """Return a statement's first word and the three innermost blocks that are open at `at`."""
     blocks = part.open[min(at, len(part.open) - 1)]
     return (part.words[0], *blocks[-3:])
 
 
 def _ending(part: Part) -> str:
-    """What a statement begins with, and which blocks are in it."""
+    """Describe a statement by its first word and the kinds of blocks in it."""
     blocks = sorted({block for blocks in part.open for block in blocks if block != "("})
     return " with ".join((part.words[0], *blocks[:3], *_innocent(part)))
 
 
 def _innocent(part: Part) -> list[str]:
-    """What looks like the beginning of a block and is none: another cause than a block."""
+    """Return the uses of IF that look like a block but are not, which point to a separate bug."""
     pairs = set(itertools.pairwise(part.words))
     looks = (("if", "exists"), ("if", "not"), ("if", "("))
     return [" ".join(pair) for pair in looks if pair in pairs]

@@ -1,4 +1,4 @@
-"""Draws statements and scripts that are SQL in one dialect or another."""
+"""Generates statements and scripts that are valid in some SQL dialect."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def script(draw: Draw) -> str:
-    """One statement, or a few; often such that a second reading is certain of."""
+    """Generate one or a few statements, often of a kind for which an oracle knows the result."""
     if draw.chance(0.6):
         return draw.choice(_BRIEF_SCRIPTS)(draw)
     count = 1 if draw.chance(0.6) else draw.integer(2, 4)
@@ -31,7 +31,7 @@ def script(draw: Draw) -> str:
 
 
 def _commented(draw: Draw) -> str:
-    """A short statement with comments between its words, some of them with much within."""
+    """Generate a short statement with comments between its words, some with long repeated runs."""
     words = groupings.write(draw).split(" ")
     for _ in range(draw.integer(1, 2)):
         inside = draw.choice(("", " ", "a", "a\n", " a\nb ", "'", "+", "+ a"))
@@ -43,7 +43,7 @@ def _commented(draw: Draw) -> str:
 
 
 def _certain(draw: Draw) -> str:
-    """A script of which it is certain where its statements end (see `splitting`)."""
+    """Generate a script whose statement boundaries are unambiguous (see `splitting`)."""
     body = [_brief(draw) for _ in range(draw.integer(1, 2))]
     kind = draw.integer(0, 3)
     if kind == 0:
@@ -67,12 +67,12 @@ def _certain_step(draw: Draw, depth: int) -> str:
 
 
 def _brief(draw: Draw) -> str:
-    """A statement of a few words, at times with one that begins a block elsewhere."""
+    """Generate a short statement, sometimes with a word that opens a block in other contexts."""
     return draw.choice(_BRIEF)
 
 
 def statement(draw: Draw) -> str:
-    """One statement of any kind."""
+    """Generate one statement of any kind."""
     return draw.choice(_STATEMENTS)(draw)
 
 
@@ -157,7 +157,7 @@ def _other(draw: Draw) -> str:
 
 
 def routine(draw: Draw) -> str:
-    """A stored procedure, function or trigger with blocks."""
+    """Generate a stored procedure, function or trigger with blocks."""
     head = draw.choice(
         (
             *(

@@ -1,4 +1,4 @@
-"""Adapters of the reference and of sqlparse, imported only when asked for."""
+"""Adapters for the normalizers and sqlparse, which import their subjects lazily."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def reference() -> Implementation:
-    """The farm's own normalizer."""
+    """Return the reference normalizer."""
     from fuzzfarm.targets.sql.reference import LABEL_BYTES, Normalizer
 
     normalizer = Normalizer()
@@ -31,7 +31,7 @@ def reference() -> Implementation:
 
 
 def proxy() -> Implementation:
-    """The normalizer of the farm's MySQL proxy."""
+    """Return the normalizer of the reference MySQL proxy."""
     from fuzzfarm.targets.sql import digests
 
     return Implementation(
@@ -44,7 +44,7 @@ def proxy() -> Implementation:
 
 
 def sqlparse() -> Implementation:
-    """All that sqlparse documents: lexer, splitter, parser, tree, formatter."""
+    """Return the adapter for sqlparse's lexer, splitter, parser, token tree and formatter."""
     from fuzzfarm.targets.sql.sqlparse_operations import operations
 
     return Implementation(name="sqlparse", operations=operations(), modules=("sqlparse",))

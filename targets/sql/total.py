@@ -1,4 +1,7 @@
-"""Check: any text gets an answer or the documented error, and no statement an empty answer."""
+"""The `total` check: every text gets a result or the documented error.
+
+The result for a statement must not be empty.
+"""
 
 from __future__ import annotations
 
@@ -12,21 +15,21 @@ from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 DEAR_BYTES: Final = 600
-"""Longer texts count as dear, and so do those of much of the same."""
+"""Texts longer than this count as expensive, as do repetitive texts."""
 DEAR_SHARE: Final = 0.4
-"""Part of the time that dear texts may take while `resource.every` is above 1."""
+"""The share of the time that expensive texts may take while `resource.every` is above 1."""
 DEAR_ONE_IN: Final = 20
-"""Of so many dear texts one runs where no clock may choose."""
+"""In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
 FREE_S: Final = 2.0
-"""Time that they may take in any case."""
+"""The time that expensive texts may take in addition to their share."""
 _SAME: Final = re.compile(rb"([\s\S]{1,12}?)\1{9}")
 
 
 class _Purse:
-    """The CPU time that dear texts took.
+    """The CPU time budget for expensive texts.
 
-    Nested brackets cost the third power of their number, a hundred plain statements each. Without
-    a limit they take nearly all of the time, and show the same few crashes.
+    Nested brackets take cubic time, so one such text costs as much as a hundred plain statements.
+    Without a limit they use nearly all the time and find the same few crashes.
     """
 
     def __init__(self) -> None:
@@ -34,7 +37,7 @@ class _Purse:
         self.since = resource.worked_s()
 
     def allows(self, text: bytes) -> bool:
-        """Whether this one may be run, too; always where one input is looked at alone."""
+        """Return whether this expensive text may run. In a replay it always may."""
         if resource.steady and resource.every > 1:
             return zlib.crc32(text) % DEAR_ONE_IN == 0
         elapsed_s = resource.worked_s() - self.since
@@ -45,10 +48,10 @@ _purse = _Purse()
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Run the operation that the input chooses; whatever it raises escapes.
+    """Run the operation that the input selects. Its exceptions propagate.
 
-    A short text that takes long is a crash, too: exponential time and loops show at once, without
-    waiting for the time that a long text may take.
+    A short text that takes long is also a crash. That exposes exponential time and endless loops
+    without waiting for the timeout that a long text needs.
     """
     body, _ = divide(data)
     if not is_dear(body):
@@ -62,7 +65,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def is_dear(body: bytes) -> bool:
-    """Whether a text is long, or something in it comes ten times in a row."""
+    """Return whether a text is expensive: it is long, or a part occurs ten times in a row."""
     return len(body) > DEAR_BYTES or _SAME.search(body) is not None
 
 

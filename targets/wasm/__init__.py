@@ -1,4 +1,4 @@
-"""WebAssembly modules: the farm's function loader, wasmtime and pywasm."""
+"""WebAssembly engines: a reference function loader, wasmtime and pywasm."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ GUIDE = (
     "fuzzfarm.targets.wasm.bodies",
     "fuzzfarm.targets.wasm.validator",
 )
-"""Native engines give no coverage: the farm's validator reads the same modules and guides."""
+"""The modules that provide coverage. They read the same input, as native engines provide none."""
 MEMORY_MIB = 64 * 1024
-"""Address space: wasmtime reserves 4 GiB for every memory, of which programs use little."""
+"""The address space limit. wasmtime reserves 4 GiB per memory, although programs use little."""
 
 TARGET = Target(
     subjects={
@@ -32,7 +32,8 @@ TARGET = Target(
             adapter="fuzzfarm.targets.wasm.subjects:pywasm",
             summary="pywasm, an interpreter in Python",
             package="pywasm",
-            # Its one big function takes seconds to instrument, and then runs at a third.
+            # pywasm's one large function takes seconds to instrument and then runs at a third of
+            # its speed.
             instrument=GUIDE,
             requires=("pywasm>=0.4.1",),
             pins={"<2": ("numpy>=1.23",)},

@@ -1,4 +1,4 @@
-"""Names the instruction that an engine gets wrong: tries alone what a program executed."""
+"""Finds the instruction that an engine gets wrong, by running each executed instruction alone."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ from fuzzfarm.targets.wasm.plan import CONST
 from fuzzfarm.targets.wasm.validator import Checked, validate
 
 History = list[tuple[str, Sequence[Any]]]
-"""Names of functions called, and their arguments."""
+"""The names and arguments of the functions that were called."""
 MAX_OPERANDS: Final = 24
 MAX_OPERATIONS: Final = 60
 _LANES: Final = (0xFD001D, 0), (0xFD001D, 1)
-"""i64x2.extract_lane: a vector is looked at in halves."""
+"""The `i64x2.extract_lane` instructions that read the two halves of a vector."""
 
 
 def find(checked: Checked, subject: Engine, history: History) -> str:
-    """`i64.rotl differs`, or nothing when each instruction alone is right."""
+    """Return a text such as `i64.rotl differs`, or "" if each instruction is correct alone."""
     recorded: dict[int, list[tuple[Any, ...]]] = {}
     try:
         instance = Instance(checked, recorded=recorded)
         for name, arguments in history:
             instance.call(name, arguments)
-    except Exception:  # what was recorded up to here is enough
+    except Exception:  # the operands recorded so far are enough
         pass
     for code in sorted(recorded)[:MAX_OPERATIONS]:
         operation = OPERATIONS[code]
@@ -45,7 +45,7 @@ def find(checked: Checked, subject: Engine, history: History) -> str:
 
 
 def _probes(code: int, operands: Sequence[tuple[int, ...]]) -> list[Module]:
-    """One module with a function for each tuple of operands, given as constants."""
+    """Build modules with one function per tuple of operands, which become constants."""
     operation = OPERATIONS[code]
     vector = operation.results == "V"
     made = []

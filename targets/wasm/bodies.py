@@ -1,4 +1,4 @@
-"""Types the body of a function, instruction by instruction, and resolves its branches."""
+"""Type-checks a function body instruction by instruction, and resolves its branches."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class _Frame:
 
 
 def body(context: Context, signature: Signature, found: Body) -> Flat:
-    """The body with its branches resolved; Invalid when its types do not fit."""
+    """Return the body with its branches resolved. Raise Invalid if it does not type-check."""
     locals_ = "".join(letter * count for count, letter in found.locals)
     typer = _Typer(context, signature, signature.params + locals_)
     for instruction in found.code:
@@ -55,7 +55,7 @@ def body(context: Context, signature: Signature, found: Body) -> Flat:
 
 
 class _Typer:
-    """The operand and control stacks of the algorithm, and the flat code written so far."""
+    """The operand and control stacks of the validation algorithm, and the flat code so far."""
 
     __slots__ = ("code", "context", "frames", "locals", "results", "stack")
 
@@ -69,7 +69,7 @@ class _Typer:
         self.open(BLOCK, "", signature.results)
 
     def step(self, instruction: Instruction) -> None:
-        """Type one instruction."""
+        """Type-check one instruction."""
         code = instruction[0]
         special = _SPECIAL.get(code)
         if special is not None:
@@ -92,7 +92,7 @@ class _Typer:
         self.code.append(instruction)
 
     def require_immediates(self, kind: str, instruction: Instruction, width: int) -> None:
-        """Indices and alignments of instructions whose types are fixed."""
+        """Validate the indexes and alignment of an instruction whose types are fixed."""
         context = self.context
         if kind.startswith("mem") or kind == "data_memory":
             if not context.memories:
@@ -113,7 +113,7 @@ class _Typer:
             self.data(instruction)
 
     def require_tables(self, kind: str, instruction: Instruction) -> None:
-        """Indices of tables, and of segments for them."""
+        """Validate the table and element segment indexes of an instruction."""
         if kind == "tables":
             kinds = [self.table(index) for index in instruction[1:]]
             if kinds[0] != kinds[1]:
@@ -125,26 +125,27 @@ class _Typer:
             self.table(instruction[1])
 
     def table(self, index: int) -> str:
-        """Type of the references in a table."""
+        """Return the reference type of a table, or raise Invalid for an unknown index."""
         if index >= len(self.context.tables):
             raise Invalid("unknown table")
         return self.context.tables[index].type
 
     def element(self, index: int) -> str:
-        """Type of the references in an element segment."""
+        """Return the reference type of an element segment, or raise Invalid for an unknown
+        index."""
         if index >= len(self.context.elements):
             raise Invalid("unknown element segment")
         return self.context.elements[index]
 
     def data(self, instruction: Instruction) -> None:
-        """An index of a data segment, which needs the count in front of the code."""
+        """Validate a data segment index, which requires a data count section before the code."""
         if self.context.data_count is None:
             raise Invalid("data count section required")
         if instruction[1] >= self.context.data_count:
             raise Invalid("unknown data segment")
 
     def pop(self, wanted: str, what: str) -> str:
-        """The topmost type, which must be `wanted` ("" or "?" for any)."""
+        """Pop and return the top type, which must be `wanted`. "" and "?" accept any type."""
         frame = self.frames[-1]
         if len(self.stack) == frame.height:
             if not frame.unreachable:
@@ -156,12 +157,12 @@ class _Typer:
         return have
 
     def pops(self, wanted: str, what: str) -> None:
-        """Topmost types, the last of `wanted` first."""
+        """Pop the types in `wanted`, starting with the last."""
         for letter in reversed(wanted):
             self.pop(letter, what)
 
     def open(self, opcode: int, params: str, results: str) -> None:
-        """Enter a block whose parameters were popped."""
+        """Enter a block whose parameters have already been popped."""
         height = len(self.stack)
         arity = len(params) if opcode == LOOP else len(results)
         label = [len(self.code), arity, height]
@@ -169,7 +170,7 @@ class _Typer:
         self.stack.extend(params)
 
     def close(self) -> _Frame:
-        """Leave the innermost block; its results must be all there is."""
+        """Leave the innermost block, whose stack must hold exactly its results."""
         frame = self.frames[-1]
         self.pops(frame.results, "end of a block")
         if len(self.stack) != frame.height:
@@ -178,19 +179,19 @@ class _Typer:
         return frame
 
     def cut(self) -> None:
-        """What follows is not reached."""
+        """Mark the rest of the current block as unreachable."""
         frame = self.frames[-1]
         del self.stack[frame.height :]
         frame.unreachable = True
 
     def frame(self, depth: int) -> _Frame:
-        """The block that a branch of this depth leaves (or repeats)."""
+        """Return the block that a branch of this depth targets."""
         if depth >= len(self.frames):
             raise Invalid("unknown label")
         return self.frames[-1 - depth]
 
     def block_type(self, block: str | int) -> tuple[str, str]:
-        """Parameters and results of a block."""
+        """Return the parameter and result types of a block."""
         if isinstance(block, str):
             return "", block
         if block >= len(self.context.types):
@@ -205,7 +206,7 @@ def _unreachable(typer: _Typer, instruction: Instruction) -> None:
 
 
 def _nop(_typer: _Typer, _instruction: Instruction) -> None:
-    """It changes no types."""
+    """Do nothing, because `nop` changes no types."""
 
 
 def _block(typer: _Typer, instruction: Instruction) -> None:
@@ -284,7 +285,7 @@ def _return(typer: _Typer, instruction: Instruction) -> None:
 
 def _call(typer: _Typer, instruction: Instruction) -> None:
     code, index = instruction[0], instruction[1]
-    if code & 1:  # through a table
+    if code & 1:  # an indirect call
         if index >= len(typer.context.types):
             raise Invalid("unknown type")
         signature = typer.context.types[index]
@@ -354,7 +355,7 @@ def _global(typer: _Typer, instruction: Instruction) -> None:
 
 
 def _table(typer: _Typer, instruction: Instruction) -> None:
-    """get, set, grow, fill: the types depend on the table."""
+    """Type-check `table.get`, `set`, `grow` or `fill`, whose types depend on the table."""
     letter = typer.table(instruction[1])
     params, results = {
         0x25: ("i", letter), 0x26: ("i" + letter, ""), 0xFC000F: (letter + "i", "i"),

@@ -1,4 +1,4 @@
-"""Values worth trying, by type: ends of ranges, powers of two, NaN payloads, shift amounts."""
+"""Interesting values of each type: range limits, powers of two, NaN payloads and shift counts."""
 
 from __future__ import annotations
 
@@ -49,7 +49,10 @@ BITS: Final = {"i": 32, "I": 64, "f": 32, "F": 64, "V": 128}
 
 
 def value(draw: Draw, letter: str) -> Any:
-    """A value of a type, as the interpreter has it. References are null or a small number."""
+    """Generate a value in the interpreter's representation.
+
+    References are null or small numbers.
+    """
     if letter == "r":
         return None
     if letter == "x":
@@ -69,14 +72,14 @@ def value(draw: Draw, letter: str) -> Any:
 
 
 def near(draw: Draw, letter: str, number: int) -> int:
-    """What differs from a number in its sign or last bit, or is the next one."""
+    """Return `number` with its sign or lowest bit flipped, or incremented by one."""
     bits = BITS[letter]
     sign = 1 << bits - 1
     return draw.choice((number ^ sign, number ^ sign, number ^ 1, (number + 1) % (1 << bits)))
 
 
 def vector(draw: Draw) -> int:
-    """A vector whose lanes are interesting in some shape."""
+    """Generate a vector whose lanes hold interesting values of one type."""
     letter = draw.choice("iIfF")
     bits = BITS[letter]
     count = 1 if draw.chance(0.3) else 128 // bits

@@ -1,4 +1,4 @@
-"""Takes the bytes of a module apart into sections, and sections into a Module."""
+"""Splits the bytes of a module into sections, and decodes the sections into a `Module`."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from fuzzfarm.targets.wasm.opcodes import CODES
 from fuzzfarm.targets.wasm.reader import MAX_LOCALS, Reader
 
 ORDER: Final = {id_: place for place, id_ in enumerate((1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11))}
-"""Place of each section among the others; custom sections (0) may be anywhere."""
+"""The required position of each section. Custom sections (ID 0) may appear anywhere."""
 _REF_FUNC: Final = CODES["ref.func"]
 
 
 def sections(data: bytes) -> list[tuple[int, bytes]]:
-    """Identifiers and contents, as far as the framing holds; what follows is left out.
+    """Return the ID and content of each section, up to the first framing error.
 
     >>> sections(b"\\0asm\\1\\0\\0\\0\\0\\2\\1a")
     [(0, b'\\x01a')]
@@ -49,9 +49,9 @@ def sections(data: bytes) -> list[tuple[int, bytes]]:
 
 
 def decode(data: bytes, lenient: str = "") -> Module:
-    """The module in `data`; Invalid when malformed, Unsupported when it uses what is not known.
+    """Decode a module. Raise Invalid if it is malformed, or Unsupported for an unknown feature.
 
-    `lenient` names one rule that is not enforced: `leb`, `trailing`, `order` (for planted faults).
+    For injected bugs, `lenient` names one rule to skip: `leb`, `trailing` or `order`.
     """
     if data[:8] != HEADER:
         if data[:4] == HEADER[:4] and len(data) >= 8:
@@ -152,8 +152,11 @@ def _export(reader: Reader) -> Export:
 
 
 def _element(reader: Reader) -> Element:
-    """One of the eight encodings: bit 0 passive or declared, bit 1 explicit index or declared,
-    bit 2 expressions instead of indices."""
+    """Decode an element segment in any of its eight encodings.
+
+    Flag bit 0 means passive or declared. Bit 1 means an explicit table index, or declared. Bit 2
+    means expressions instead of function indexes.
+    """
     flag = reader.u32()
     if flag > 7:
         raise Invalid("malformed flag of an element segment")

@@ -1,9 +1,9 @@
-"""Check: an engine computes what the farm's interpreter computes.
+"""The `differential` check: an engine computes the same results as the reference interpreter.
 
-Every exported function is called a few times in one instance, so that globals, memory and tables
-carry on from call to call. Compared are results, kinds of traps, calls of host functions, globals,
-memory and sizes of tables. Where the specification leaves a result open, comparing ends. A finding
-is named by the instruction that the engine gets wrong, wherever its result showed.
+Every exported function is called several times on one instance, so globals, memory and tables
+persist between calls. The check compares results, trap kinds, host calls, globals, memory and table
+sizes. It stops where the specification leaves a result open. A finding is named after the faulty
+instruction, wherever its effect became visible.
 """
 
 from __future__ import annotations
@@ -46,16 +46,16 @@ MAX_FUNCTIONS: Final = 12
 ROUNDS: Final = 5
 BUDGET: Final = Budget()
 Guilty = Callable[[], str]
-"""Finds what an engine does wrong, as `blame.find` tells it; empty: no instruction by itself."""
+"""A function that describes the faulty instruction as `blame.find` does, or returns ""."""
 
 
 def nobody() -> str:
-    """Where no history of calls is known: no instruction is found."""
+    """Blame no instruction. This is the default when the call history is unknown."""
     return ""
 
 
 def check(data: bytes, subject: Engine) -> None:
-    """Violation where the engine and the interpreter differ; other inputs say nothing."""
+    """Raise Violation if the engine and the interpreter differ. Invalid modules are skipped."""
     try:
         checked = validate(decode(data))
     except (Invalid, Unsupported):
@@ -119,7 +119,7 @@ def _compare(
 
 
 def arguments(draw: drawing.Draw, letters: str) -> list[Any]:
-    """Values to pass; sometimes one again, or one that is near it."""
+    """Generate arguments, sometimes equal or close to the previous argument."""
     made: list[Any] = []
     for at, letter in enumerate(letters):
         if at and letters[at - 1] == letter and letter in constants.BITS and draw.chance(0.4):
@@ -131,12 +131,12 @@ def arguments(draw: drawing.Draw, letters: str) -> list[Any]:
 
 
 def argument(draw: drawing.Draw, letter: str) -> Any:
-    """A value to pass."""
+    """Generate one argument of the given type."""
     return _quiet(constants.value(draw, letter), letter)
 
 
 def _quiet(value: Any, letter: str) -> Any:
-    """A float as Python's would make it on the way in: no signalling NaN."""
+    """Make a signaling NaN quiet, as converting it to a Python float would."""
     if letter == "f" and is_nan(value, 32):
         return value | 0x00400000
     if letter == "F" and is_nan(value, 64):
@@ -190,7 +190,7 @@ def _last(history: blame.History) -> str:
 def require_state(
     checked: Checked, instance: Instance, program: Any, guilty: Guilty = nobody
 ) -> None:
-    """Violation where a global, or the size of a table, is not that of the interpreter."""
+    """Raise Violation if an exported global or table size differs from the interpreter's."""
     for export in checked.module.exports:
         if export.kind == GLOBAL:
             letter = checked.context.globals[export.index].type

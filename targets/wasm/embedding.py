@@ -1,8 +1,8 @@
-"""Check: a host sees and changes what a module exports as the package's documentation says.
+"""The `embedding` check: the host API for a module's exports behaves as documented.
 
-Between calls of exported functions the host reads and writes memory, changes globals and elements
-of tables, and lets them grow; a host function ends a program by an interrupt. The interpreter's
-instance goes through the same steps: every answer, and all that the program does next, is the same.
+Between calls of exported functions, the host reads and writes memory, changes globals and table
+elements, and grows memories and tables. A host function can also interrupt the program. The
+reference interpreter performs the same steps, and all results and later behavior must match.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ STEPS: Final = 24
 PLAIN: Final = Budget()
 STOPPED: Final = Budget(stops=True)
 Step = tuple[str, str, tuple[Any, ...], str]
-"""What the host does: a method of `Exports`, an export, arguments, and the type of the answer."""
+"""A host action: a method of `Exports`, an export name, arguments and the result type."""
 
 
 def check(data: bytes, subject: Engine) -> None:
-    """Violation where the host is answered otherwise than by the interpreter's instance."""
+    """Raise Violation if a host action gives a different result than on the interpreter."""
     try:
         checked = validate(decode(data))
     except (Invalid, Unsupported):
@@ -52,7 +52,7 @@ def check(data: bytes, subject: Engine) -> None:
     rng = random.Random(zlib.crc32(data))
     try:
         instance = Instance(checked)
-    except Exception:  # a start that traps, or of which nothing is known: `differential` has it
+    except Exception:  # the start function trapped or is undetermined; `differential` covers that
         return
     with _silent():
         if _importable(checked) and rng.random() < 0.3:
@@ -75,7 +75,7 @@ def check(data: bytes, subject: Engine) -> None:
 
 @contextlib.contextmanager
 def _silent() -> Iterator[None]:
-    """Standard output is the host's own: a package that writes there breaks the host's."""
+    """Raise Violation if the package writes to standard output, which belongs to the host."""
     written = io.StringIO()
     with contextlib.redirect_stdout(written):
         yield
@@ -88,7 +88,8 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
     exports = [item for item in checked.module.exports if _usable(checked, item)]
     model = Exports(instance)
     boxes: list[Violation] = []
-    strict = draw.chance(0.1)  # a null in a box is equal to None, and would be all that is found
+    # A boxed null equals None, and reporting it every time would hide other bugs.
+    strict = draw.chance(0.1)
     for _ in range(STEPS if exports else 0):
         export = draw.choice(exports)
         if export.kind == FUNCTION:
@@ -111,12 +112,12 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
         else:
             _require(mine, theirs, letter, what, arguments)
     differential.require_state(checked, instance, program)
-    if boxes:  # last: it says nothing against what follows
+    if boxes:  # raised last, because a boxed value does not invalidate the later steps
         raise boxes[0]
 
 
 def _importable(checked: Checked) -> bool:
-    """Python's `import` keeps a module for ever: one without memory or imports."""
+    """Return whether a module is cheap and safe to `import`, which keeps it alive forever."""
     module = checked.module
     return not (module.memories or module.imports or module.start is not None)
 
@@ -216,7 +217,7 @@ def _of_table(checked: Checked, export: Export, size: int, draw: Draw) -> Step:
 
 
 def _value(checked: Checked, letter: str, draw: Draw) -> Any:
-    """A value that a host gives: as Python has it, so never a NaN that is not quiet."""
+    """Generate a value for the host to pass. Python floats cannot hold a signaling NaN."""
     if letter == "x":
         return 0 if draw.chance(0.03) else draw.choice((None, 1, 7, 1000))
     if letter != "r":

@@ -1,4 +1,4 @@
-"""Writes a Module as bytes, its numbers in any legal length."""
+"""Encodes a `Module` as bytes, optionally with padded LEB128 numbers."""
 
 from __future__ import annotations
 
@@ -29,24 +29,24 @@ from fuzzfarm.targets.wasm.opcodes import OPERATIONS
 
 END: Final = b"\x0b"
 Pad = Callable[[], int]
-"""How many bytes a number is longer than it needs to be, asked for every number."""
+"""A function that is called for every number and returns how many padding bytes to add."""
 
 
 def encode(module: Module, pad: Pad | None = None) -> bytes:
-    """The bytes of the module; `decode` gives the same module back.
+    """Encode a module, so that `decode` returns the same module.
 
-    The module need not be valid; what cannot be written at all raises KeyError or ValueError.
+    The module need not be valid. Raise KeyError or ValueError if it cannot be encoded at all.
     """
     return HEADER + b"".join(section(id_, content, pad) for id_, content in contents(module, pad))
 
 
 def section(id_: int, content: bytes, pad: Pad | None = None) -> bytes:
-    """One section with its size."""
+    """Encode one section with its ID and size."""
     return bytes([id_]) + Writer(pad).u32(len(content)) + content
 
 
 def contents(module: Module, pad: Pad | None = None) -> list[tuple[int, bytes]]:
-    """Sections that are not empty, in order; custom ones last."""
+    """Return the ID and content of each non-empty section in order, with custom sections last."""
     write = Writer(pad)
     found = [
         (1, write.vector(module.types, write.signature)),
@@ -70,7 +70,7 @@ def contents(module: Module, pad: Pad | None = None) -> list[tuple[int, bytes]]:
 
 
 class Writer:
-    """Writes the pieces of a module."""
+    """An encoder for the parts of a module."""
 
     __slots__ = ("pad",)
 
@@ -78,7 +78,7 @@ class Writer:
         self.pad = pad
 
     def u32(self, value: int) -> bytes:
-        """An unsigned number; longer than needed where padding says so."""
+        """Encode an unsigned number, with padding if `pad` requests it."""
         if self.pad is None:
             if value < 0x80:
                 return bytes((value,))
@@ -88,49 +88,49 @@ class Writer:
         return leb.unsigned(value, min(5, len(plain) + extra)) if extra else plain
 
     def signed(self, value: int, bits: int) -> bytes:
-        """A signed number."""
+        """Encode a signed number, with padding if `pad` requests it."""
         plain = leb.signed(value)
         extra = self.pad() if self.pad is not None else 0
         return leb.signed(value, min(-(-bits // 7), len(plain) + extra)) if extra else plain
 
     def name(self, text: str) -> bytes:
-        """A name; lone surrogates become the bytes that are no UTF-8."""
+        """Encode a name. Lone surrogates become invalid UTF-8 bytes."""
         data = text.encode("utf-8", "surrogateescape")
         return self.u32(len(data)) + data
 
     def vector(self, items: Sequence[Any], write: Callable[[Any], bytes]) -> bytes:
-        """Nothing when empty: no section."""
+        """Encode a vector. An empty vector gives no bytes, so that its section is omitted."""
         return self.u32(len(items)) + b"".join(map(write, items)) if items else b""
 
     def letters(self, letters: str) -> bytes:
-        """A vector of value types."""
+        """Encode a vector of value types."""
         return self.u32(len(letters)) + bytes(BYTE_OF_TYPE[letter] for letter in letters)
 
     def signature(self, found: Signature) -> bytes:
-        """A function type."""
+        """Encode a function type."""
         return b"\x60" + self.letters(found.params) + self.letters(found.results)
 
     def limits(self, found: Limits) -> bytes:
-        """Sizes."""
+        """Encode the limits of a table or memory."""
         if found.maximum is None:
             return b"\0" + self.u32(found.minimum)
         return b"\1" + self.u32(found.minimum) + self.u32(found.maximum)
 
     def table(self, found: Table) -> bytes:
-        """A table type."""
+        """Encode a table type."""
         return bytes([BYTE_OF_TYPE[found.type]]) + self.limits(found.limits)
 
     def global_type(self, letter: str, *, mutable: bool) -> bytes:
-        """A type of a global."""
+        """Encode the type of a global."""
         return bytes([BYTE_OF_TYPE[letter], mutable])
 
     def global_(self, found: Global) -> bytes:
-        """A global with its first value."""
+        """Encode a global with its initializer."""
         kind = self.global_type(found.type.type, mutable=found.type.mutable)
         return kind + self.instruction(found.init) + END
 
     def imported(self, found: Import) -> bytes:
-        """An import."""
+        """Encode an import."""
         head = self.name(found.module) + self.name(found.name) + bytes([found.kind])
         if found.kind == FUNCTION:
             return head + self.u32(found.description)
@@ -143,7 +143,7 @@ class Writer:
         return head + self.global_type(what.type, mutable=what.mutable)
 
     def element(self, found: Element) -> bytes:
-        """A segment in the encoding that its flag says."""
+        """Encode an element segment in the form that its flag selects."""
         flag = found.flag
         out = self.u32(flag)
         if not flag & 1:
@@ -159,14 +159,14 @@ class Writer:
         return out
 
     def data(self, found: Data) -> bytes:
-        """A data segment."""
+        """Encode a data segment."""
         out = self.u32(found.flag) + (self.u32(0) if found.flag == 2 else b"")
         if found.offset is not None:
             out += self.instruction(found.offset) + END
         return out + self.u32(len(found.content)) + found.content
 
     def body(self, found: Body) -> bytes:
-        """A function body with its size."""
+        """Encode a function body with its size."""
         runs = b"".join(
             self.u32(count) + bytes([BYTE_OF_TYPE[letter]]) for count, letter in found.locals
         )
@@ -174,11 +174,11 @@ class Writer:
         return self.u32(len(inner)) + inner
 
     def code(self, code: Iterable[Instruction]) -> bytes:
-        """Instructions, one after the other."""
+        """Encode a sequence of instructions."""
         return b"".join([self.instruction(instruction) for instruction in code])
 
     def instruction(self, instruction: Instruction) -> bytes:
-        """One instruction with its immediates."""
+        """Encode one instruction with its immediates."""
         code = instruction[0]
         head = bytes([code]) if code < 0x100 else bytes([code >> 16]) + self.u32(code & 0xFFFF)
         kind = OPERATIONS[code].immediate

@@ -1,4 +1,4 @@
-"""What every engine looks like to a check: programs that are called, and outcomes to compare."""
+"""The interface between the checks and an engine: instances, budgets and comparable outcomes."""
 
 from __future__ import annotations
 
@@ -22,21 +22,24 @@ HOST: Final[Mapping[tuple[str, str], Signature]] = {
     ("env", "turn"): Signature("iIfF", "FfIi"),
     ("env", "keep"): Signature("x", "x"),
 }
-"""Functions that the host offers, and all that a module may import. `turn` gives its arguments
-back in the other order; `keep` gives back what it got, after all garbage was collected."""
+"""The host functions, which are all that a module may import.
+
+`turn` returns its arguments in reverse order. `keep` returns its argument after a garbage
+collection.
+"""
 REFUSED_LEVEL: Final = 1 << 31
 
 
 class HostError(Exception):
-    """A host function refused its arguments: documented, and ends the call."""
+    """A host function rejected its arguments. This is a documented error that ends the call."""
 
 
 class HostStop(BaseException):
-    """A host function ends the program, past all handlers of errors: as an interrupt does."""
+    """A host function aborts the program. Like an interrupt, it bypasses `except Exception`."""
 
 
 def host_call(name: str, arguments: Sequence[Any]) -> tuple[Any, ...]:
-    """What a host function gives; HostError for a level of `log` that does not exist."""
+    """Run a host function and return its results. Raise HostError for an invalid `log` level."""
     if name == "log":
         if arguments[0] & REFUSED_LEVEL:
             raise HostError("no such level")
@@ -55,24 +58,24 @@ def host_call(name: str, arguments: Sequence[Any]) -> tuple[Any, ...]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outcome:
-    """How a call ended: `kind` is `values`, `trap: …` or `stopped: …`.
+    """The result of a call. `kind` is `values`, `trap: …` or `stopped: …`.
 
-    Values are unsigned integers, bits of floats, `None` for null, a number for other externrefs.
+    Integers are unsigned, floats are their bits, null is `None`, and other externrefs are numbers.
     """
 
     kind: str
     values: tuple[Any, ...] = ()
     error: Exception | None = dataclasses.field(default=None, compare=False)
-    """What the engine raised, where it has no names for traps (`trap: ?`)."""
+    """The exception that the engine raised, if the engine does not name its traps (`trap: ?`)."""
 
     @property
     def trapped(self) -> bool:
-        """Whether the program ended by a trap of its own."""
+        """Whether the program ended with a trap."""
         return self.kind.startswith("trap")
 
 
 class Refused(Exception):
-    """The engine refuses the bytes, by a documented error."""
+    """The engine rejected the bytes with a documented error."""
 
 
 class Unlinkable(Exception):
@@ -81,15 +84,15 @@ class Unlinkable(Exception):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Budget:
-    """What a program may use; None: as much as the engine allows."""
+    """The resource limits of a program. None leaves the engine's own limit in place."""
 
     fuel: int | None = None
     memory_bytes: int | None = None
     table_elements: int | None = None
     epoch: bool = False
-    """Stopped from outside after a moment."""
+    """Whether the program can be interrupted from outside by an epoch deadline."""
     stops: bool = False
-    """A host function that refuses its arguments raises HostStop, not HostError."""
+    """Whether a host function that rejects its arguments raises HostStop instead of HostError."""
 
 
 class Program(Protocol):
@@ -99,44 +102,47 @@ class Program(Protocol):
         """Call an exported function."""
 
     def memory(self, name: str) -> bytes:
-        """Content of an exported memory."""
+        """Return the content of an exported memory."""
 
     def value(self, name: str) -> Any:
-        """Value of an exported global."""
+        """Return the value of an exported global."""
 
     def table_size(self, name: str) -> int:
-        """Elements of an exported table."""
+        """Return the number of elements in an exported table."""
 
 
 class Engine(Protocol):
-    """One implementation."""
+    """A subject of this target."""
 
     name: str
     validates: bool
-    """Whether it promises to refuse every module that is not valid."""
+    """Whether the engine must reject every invalid module."""
     lives_on: bool
     """Whether an instance can be used after a trap."""
 
     @property
     def features(self) -> frozenset[str]:
-        """Names of features (see `validator.Checked`) that it has."""
+        """The names of the features that the engine supports (see `validator.Checked`)."""
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
-        """Way of loading → whether it accepts the bytes."""
+        """Return, for each way of loading a module, whether it accepts the bytes."""
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """Like `verdicts`, with proposals on; what is accepted is made an instance of."""
+        """Return `verdicts` with proposals enabled, and instantiate an accepted module."""
 
     def imported(self, data: bytes) -> Program | None:
-        """The module as Python's `import` makes one of a file; None: it does not."""
+        """Load the module through Python's `import`. Return None if the engine cannot do that."""
 
     def start(self, data: bytes, budget: Budget) -> Program | Outcome:
-        """An instance, or how its start ended. Refused and Unlinkable as they say."""
+        """Return an instance, or the outcome of a failed start. May raise Refused or Unlinkable."""
 
 
 def same(letter: str, mine: Any, theirs: Any) -> bool:
-    """Whether two values of a type are the same. Any NaN is the same as any other: on their way
-    through Python's floats their bits may change (programs compare them by their bits inside)."""
+    """Return whether two values of a type are equal, treating all NaNs as equal.
+
+    Conversion to a Python float may change the bits of a NaN. Programs still compare those bits
+    internally.
+    """
     if letter in "fF":
         bits = 32 if letter == "f" else 64
         return bool(mine == theirs) or (is_nan(mine, bits) and is_nan(theirs, bits))

@@ -1,4 +1,4 @@
-"""What a host does to the exports of an instance: the interpreter's answers, and their names."""
+"""The host actions on an instance's exports, as the reference interpreter performs them."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from fuzzfarm.targets.wasm.validator import Checked
 REFUSED: Final = Outcome("refused: host")
 DONE: Final = Outcome("values")
 UNKNOWN: Final = Outcome("unknown to the release")
-"""The release has no such method: nothing is compared, and the interpreter does nothing."""
+"""The release lacks the method. Nothing is compared, and the interpreter skips the step."""
 BOXED: Final = object()
-"""What the package gives is a box of its own around a value, not a plain one."""
+"""A marker for a result that the package wrapped in its own class instead of a plain value."""
 _FULL: Final = 0xFFFFFFFF
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Named:
-    """An exported function as a value: a host knows no other ones."""
+    """An exported function as a value. The host can refer only to exported functions."""
 
     name: str
 
 
 def described(checked: Checked, names: Collection[str]) -> list[tuple[Any, ...]]:
-    """Name, kind and type of these exports, as a host is told them."""
+    """Return the name, kind and type that the host must see for each of these exports."""
     of = checked.context
     found: list[tuple[Any, ...]] = []
     for item in checked.module.exports:
@@ -55,9 +55,9 @@ def _one(value: Any) -> Outcome:
 
 
 class Exports:
-    """The exports of an interpreter's instance in a host's hands.
+    """The host's access to the exports of an interpreter instance.
 
-    A function read from a table is True: that it is there is all that can be compared.
+    A function read from a table is returned as True, because only its presence can be compared.
     """
 
     def __init__(self, instance: Instance, fault: str = "") -> None:
@@ -74,18 +74,21 @@ class Exports:
         return of.tables[index] if kind == TABLE else of.memories[index]
 
     def size(self, name: str) -> int:
-        """Bytes of a memory, elements of a table, 0 for all else."""
+        """Return the bytes of a memory, the elements of a table, or 0 for any other export."""
         kind, _ = self._instance.exports[name]
         if kind == MEMORY:
             return len(self._item(name, MEMORY).content)
         return len(self._item(name, TABLE).items) if kind == TABLE else 0
 
     def read(self, name: str, start: int | None, stop: int | None) -> Outcome:
-        """Bytes as of a slice."""
+        """Read memory with the semantics of a Python slice."""
         return _one(bytes(self._item(name, MEMORY).content[start:stop]))
 
     def write(self, name: str, content: bytes, start: int) -> Outcome:
-        """How many bytes were written: all, or refused. A negative start counts from the end."""
+        """Write all bytes and return their count, or reject.
+
+        A negative start counts from the end.
+        """
         target = self._item(name, MEMORY).content
         at = slice(start, None).indices(len(target))[0]
         if self._fault == "host-write-cut":
@@ -96,33 +99,33 @@ class Exports:
         return _one(len(content))
 
     def grow(self, name: str, by: int) -> Outcome:
-        """Pages or elements that there were, or refused."""
+        """Grow a memory or table and return its previous size, or reject the request."""
         kind, _ = self._instance.exports[name]
         before = self._item(name, kind).grow(by)
         return REFUSED if before == _FULL else _one(before)
 
     def fill(self, name: str, by: int, value: Any) -> Outcome:
-        """Grow a table by elements that are `value`."""
+        """Grow a table by `by` elements that hold `value`."""
         before = self._item(name, TABLE).grow(self._inside(value), by)
         return REFUSED if before == _FULL else _one(before)
 
     def get(self, name: str) -> Outcome:
-        """A global."""
+        """Read a global."""
         found = self._outside(self._item(name, GLOBAL).value)
         return _one(BOXED if self._fault == "host-zero-boxed" and found == 0 else found)
 
     def set(self, name: str, value: Any) -> Outcome:
-        """Change a global."""
+        """Write a global."""
         self._item(name, GLOBAL).value = self._inside(value)
         return DONE
 
     def element(self, name: str, at: int) -> Outcome:
-        """An element of a table; what is beyond its end is null."""
+        """Read a table element. An index past the end gives null."""
         items = self._item(name, TABLE).items
         return _one(self._outside(items[at]) if at < len(items) else None)
 
     def put(self, name: str, at: int, value: Any) -> Outcome:
-        """Change an element of a table."""
+        """Write a table element."""
         items = self._item(name, TABLE).items
         if at >= len(items):
             return REFUSED

@@ -1,4 +1,4 @@
-"""Makes expressions of generated bodies: code that leaves one value."""
+"""Generates expressions for function bodies, each of which pushes one value."""
 
 from __future__ import annotations
 
@@ -42,9 +42,10 @@ _LOADS: Final = tuple(
 
 
 class Expressions(abc.ABC):
-    """Makes values for the body of one function; its cost is bounded by `left` instructions.
+    """A generator of expressions for one function, with a budget of `left` instructions.
 
-    `own` is the index of the function: it calls those behind it, mostly, so that programs end.
+    `own` is the function's index. It mostly calls functions with higher indexes, so that programs
+    terminate.
     """
 
     def __init__(
@@ -66,10 +67,10 @@ class Expressions(abc.ABC):
 
     @abc.abstractmethod
     def statement(self, depth: int) -> Code:
-        """Code that leaves nothing."""
+        """Generate code that leaves the stack unchanged."""
 
     def value(self, letter: str, depth: int) -> Code:
-        """Code that leaves one value of a type."""
+        """Generate code that pushes one value of the given type."""
         self.left -= 1
         draw = self.draw
         if depth <= 0 or self.left <= 0 or draw.chance(0.15):
@@ -84,7 +85,7 @@ class Expressions(abc.ABC):
         return made or self.plain(draw.choice(self.plan.features.giving(letter)), depth)
 
     def leaf(self, letter: str) -> Code:
-        """A constant, local or global."""
+        """Generate a constant or a read of a local."""
         draw = self.draw
         if draw.chance(0.5):
             found = [at for at, have in enumerate(self.locals) if have == letter]
@@ -97,12 +98,12 @@ class Expressions(abc.ABC):
         return [(CONST[letter], constants.value(draw, letter))]
 
     def plain(self, operation: Operation, depth: int) -> Code:
-        """An instruction on operands made for it."""
+        """Generate operands for an instruction, followed by the instruction."""
         code: Code = []
         looks = operation.code in _LOOKS_AT
         made: Code = []
         for at, letter in enumerate(operation.params):
-            # One operand twice, or almost, is what engines have special code for.
+            # Engines have special cases for equal or nearly equal operands.
             again = at and letter == operation.params[at - 1] and len(made) == 1
             if again and made[0][0] == CONST.get(letter) and self.draw.chance(0.3):
                 made = [(CONST[letter], constants.near(self.draw, letter, made[0][1]))]
@@ -114,7 +115,7 @@ class Expressions(abc.ABC):
         return [*code, self.operation(operation)]
 
     def operation(self, operation: Operation) -> Instruction:
-        """The instruction with its immediate."""
+        """Return the instruction, with a random immediate if it needs one."""
         if operation.immediate == "lane":
             return operation.code, self.draw.integer(0, LANES[operation.name.partition(".")[0]] - 1)
         if operation.immediate == "shuffle":
@@ -123,7 +124,8 @@ class Expressions(abc.ABC):
         return (operation.code,)
 
     def calm(self, letter: str, code: Code) -> Code:
-        """Replaces a NaN by a number, so that its bits (the engine's choice) are not seen."""
+        """Usually add code that replaces a NaN with a number, as engines choose the bits of a
+        NaN."""
         if self.draw.chance(0.1):
             return code
         at = self.calm_at[letter]
@@ -131,7 +133,7 @@ class Expressions(abc.ABC):
         return [*code, (TEE, at), zero, (GET, at), (GET, at), (_EQUAL[letter],), (SELECT,)]
 
     def address(self, depth: int) -> Code:
-        """An address, mostly within the first page."""
+        """Generate an address, usually within the first page."""
         draw = self.draw
         pick = draw.integer(0, 9)
         if pick < 4:
@@ -146,7 +148,7 @@ class Expressions(abc.ABC):
         return code
 
     def access(self, operation: Operation) -> Instruction:
-        """A load or store with alignment and offset."""
+        """Generate a load or store instruction with its alignment and offset."""
         draw = self.draw
         align = draw.integer(0, operation.width.bit_length() - 1)
         offset = draw.choice((0, 0, 0, 1, 4, 16, 0xFF, 0xFFFF, 0x10000, 0x7FFFFFFF, 0xFFFFFFFF))
@@ -192,7 +194,7 @@ class Expressions(abc.ABC):
         return code
 
     def jump(self, letter: str, depth: int) -> Code:
-        """A branch with the value on the stack, and a value that is never reached."""
+        """Generate a branch that carries the top value, usually followed by unreachable code."""
         draw = self.draw
         fits = [at for at, types in enumerate(reversed(self.labels)) if types == letter]
         if not fits:
@@ -205,7 +207,7 @@ class Expressions(abc.ABC):
         return [*code, *self.leaf(letter)] if draw.chance(0.7) else code
 
     def _loop(self, letter: str, depth: int) -> Code:
-        """A loop that a counter ends after a few rounds."""
+        """Generate a loop that a counter ends after a few iterations."""
         if self.counting:
             return []
         self.counting = True
@@ -227,7 +229,7 @@ class Expressions(abc.ABC):
         return [*self.passed(at, depth), (CALL, at)]
 
     def callees(self, letters: str | None = None) -> list[int]:
-        """Functions to call, with these results or any."""
+        """Return the indexes of the functions that may be called, optionally by result types."""
         plan, recursive = self.plan, self.draw.chance(0.05)
         return [
             at for at, have in enumerate(plan.functions)
@@ -246,16 +248,17 @@ class Expressions(abc.ABC):
         return [*code, (CALL_INDIRECT, at, self.draw.choice(tables))]
 
     def arguments(self, signature: Signature, depth: int) -> Code:
-        """Values for all parameters."""
+        """Generate values for all parameters of a signature."""
         return [item for letter in signature.params for item in self.value(letter, depth - 1)]
 
     def position(self, depth: int) -> Code:
-        """An index of a table or segment, or a length: small, mostly."""
+        """Generate a table index, segment index or length, which is usually small."""
         if self.draw.chance(0.8):
             return [(CONST["i"], self.draw.choice((0, 0, 1, 1, 2, 3, 4, 5, 8)))]
         return self.value("i", depth - 1)
 
-    def _global(self, letter: str, depth: int) -> Code:  # noqa: ARG002 - same shape as the others
+    # All generators share this signature.
+    def _global(self, letter: str, depth: int) -> Code:  # noqa: ARG002 - see above
         found = [at for at, (have, _) in enumerate(self.plan.globals) if have == letter]
         return [(GLOBAL_GET, self.draw.choice(found))] if found else []
 
@@ -266,7 +269,7 @@ class Expressions(abc.ABC):
         return [*self.value(letter, depth - 1), (TEE, self.draw.choice(found))]
 
     def _sizes(self, letter: str, depth: int) -> Code:
-        """Instructions that ask for, or change, the size of a memory or table."""
+        """Generate code that reads or grows the size of a memory or table."""
         draw, plan = self.draw, self.plan
         if letter != "i":
             return []
@@ -288,7 +291,7 @@ class Expressions(abc.ABC):
         return [*self.reference(self.draw.choice("rx"), depth - 1), (0xD1,)]
 
     def reference(self, letter: str, depth: int) -> Code:
-        """A reference."""
+        """Generate a reference of the given type."""
         found = [at for at, table in enumerate(self.plan.tables) if table.type == letter]
         kept = self.kept(depth) if letter == "x" else []
         if kept:
@@ -299,7 +302,7 @@ class Expressions(abc.ABC):
         return [*self.position(depth), (0x25, self.draw.choice(found))]
 
     def _multiple(self, letter: str, depth: int) -> Code:
-        """A block of a type with several results, all but one dropped."""
+        """Generate a block with several results, and drop all but one."""
         plan = self.plan
         found = [at for at, have in enumerate(plan.types)
                  if len(have.results) > 1 and letter in have.results
@@ -324,15 +327,15 @@ class Expressions(abc.ABC):
         return code
 
     def keep(self, letter: str, below: int) -> Code:
-        """Drops `below` values under the topmost."""
+        """Generate code that drops the `below` values under the top value."""
         at = next((at for at, have in enumerate(self.locals) if have == letter), None)
-        if at is None:  # a local is made for it
+        if at is None:  # add a local of this type
             self.locals += letter
             at = len(self.locals) - 1
         return [(SET, at), *([(DROP,)] * below), (GET, at)]
 
     def passed(self, at: int, depth: int) -> Code:
-        """Values for all parameters of a function; the host's `log` is given each kind of level."""
+        """Generate the arguments of a call. The host's `log` gets both valid and invalid levels."""
         found = self.plan.functions[at]
         if at < self.plan.imported and found == _LOGGED and self.draw.chance(0.6):
             level = self.draw.choice((0, REFUSED_LEVEL))
@@ -340,10 +343,10 @@ class Expressions(abc.ABC):
         return self.arguments(found, depth)
 
     def kept(self, depth: int) -> Code:
-        """An externref while all garbage is collected, or nothing.
+        """Sometimes generate an externref that must survive a garbage collection.
 
-        It is passed through the host, or left on the stack after the global that it came from has
-        forgotten it.
+        It is either passed through the host, or left on the stack after its global has been
+        cleared.
         """
         if depth <= 0 or not self.draw.chance(0.4):
             return []

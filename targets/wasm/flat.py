@@ -1,4 +1,4 @@
-"""What typing makes of a body: flat code whose branches carry their labels."""
+"""The output of type checking: flat code in which each branch carries its resolved label."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from fuzzfarm.targets.wasm.module import GlobalType, Signature, Table
 
 UNREACHABLE, BLOCK, LOOP, IF, ELSE, END = 0x00, 0x02, 0x03, 0x04, 0x05, 0x0B
 BR, BR_IF, BR_TABLE, RETURN, JUMP = 0x0C, 0x0D, 0x0E, 0x0F, 0xFF
-"""JUMP is the farm's own: from the end of an `if` arm over the `else` arm."""
+"""JUMP is an internal opcode that skips from the end of an `if` arm over the `else` arm."""
 
 Label = list[int]
-"""Where a branch goes: [place in the code, number of values carried, height of the stack]."""
+"""A branch target: [position in the code, number of values carried, stack height]."""
 
 
 @dataclasses.dataclass(slots=True)
 class Context:
-    """What the instructions of a body may refer to."""
+    """The definitions that the instructions of a body may refer to."""
 
     types: list[Signature]
     functions: list[Signature]
@@ -31,7 +31,7 @@ class Context:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Flat:
-    """A body without nesting: branches carry a Label, blocks and loops are gone."""
+    """A body without blocks or loops, in which branches carry a `Label`."""
 
     signature: Signature
     locals: str

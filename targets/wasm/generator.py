@@ -1,4 +1,4 @@
-"""Makes modules that are valid: all kinds of definitions, functions with real bodies."""
+"""Generates valid modules with all kinds of definitions and with real function bodies."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ from fuzzfarm.targets.wasm.statements import Maker
 
 END: Final[Instruction] = (0x0B,)
 MAX_LEFT: Final = 60
-"""Instructions that one body has for sub-expressions, about."""
+"""The approximate budget of subexpression instructions per body."""
 MVP: Final = Features()
 SHUFFLE: Final = OPERATIONS[CODES["i8x16.shuffle"]]
 
 
 def build(draw: Draw) -> bytes:
-    """A valid module."""
+    """Generate a valid module."""
     features = MVP
     if draw.chance(0.7):
         features = Features(
@@ -65,7 +65,7 @@ def build(draw: Draw) -> bytes:
 
 
 def embedded(draw: Draw) -> bytes:
-    """A valid module that shows a host most of what it has."""
+    """Generate a valid module that exports most of its definitions to the host."""
     features = Features(references=True, mvp=False, tail_call=draw.chance(0.3))
     if draw.chance(0.4):
         return encode(interplay(draw, features))
@@ -78,12 +78,13 @@ def _simple_types(draw: Draw, features: Features) -> str:
 
 
 def operations(draw: Draw, features: Features) -> Module:
-    """Functions of one instruction each, on parameters or on a constant."""
+    """Generate functions that each apply one instruction to parameters or constants."""
     module = Module()
     for index in range(draw.integer(3, 12)):
         vector = features.simd and draw.chance(0.7)
         operation = draw.choice(features.plain if not vector else PLAIN)
-        if vector and draw.chance(0.1):  # one instruction, and as many as it has immediates
+        # Shuffle is one opcode, but each of its immediates acts like another instruction.
+        if vector and draw.chance(0.1):
             operation = SHUFFLE
         maker = Maker(draw, _empty(features), Signature(), 0)
         letters = operation.params
@@ -99,7 +100,7 @@ def operations(draw: Draw, features: Features) -> Module:
         code.append(maker.operation(operation))
         result = operation.results
         if result == "V":
-            # The half of a vector is a number that can be returned.
+            # A vector cannot be returned to the host, but half of it can.
             code.append((0xFD001D, draw.integer(0, 1)))
             result = "I"
         _add(module, Signature(params, result), Body((), (*code, END)), f"f{index}")
@@ -119,7 +120,7 @@ def _add(module: Module, signature: Signature, body: Body, name: str) -> None:
 
 
 def interplay(draw: Draw, features: Features) -> Module:
-    """Short functions over tables, a memory and their segments, called one after the other."""
+    """Generate short functions that act on shared tables, a memory and their segments."""
     module = Module()
     _imports(draw, module, features, 0.15)
     groups.definitions(draw, module)
@@ -150,7 +151,7 @@ def interplay(draw: Draw, features: Features) -> Module:
 
 
 def program(draw: Draw, features: Features, hosted: float | None = None) -> Module:
-    """A module with a bit of everything; `hosted` is how likely it imports each host function."""
+    """Generate a general module. `hosted` is the probability of importing each host function."""
     module = Module()
     _imports(draw, module, features, hosted)
     _definitions(draw, module, features)
@@ -162,7 +163,8 @@ def program(draw: Draw, features: Features, hosted: float | None = None) -> Modu
     count = draw.integer(1, 4)
     for _ in range(count):
         result = draw.choice(letters) if draw.chance(0.85) else ""
-        if module.imports and draw.chance(0.4):  # those of a host function, to leave by a tail call
+        # Use a host function's results, so that a tail call to it is valid.
+        if module.imports and draw.chance(0.4):
             result = module.types[draw.choice(module.imports).description].results
         signature = Signature(_simple_types(draw, features), result)
         if module.types and draw.chance(0.15):
@@ -224,7 +226,7 @@ def _imports(draw: Draw, module: Module, features: Features, hosted: float | Non
 
 
 def _definitions(draw: Draw, module: Module, features: Features) -> None:
-    """Tables, memory and globals."""
+    """Add tables, a memory and globals to the module."""
     if draw.chance(0.7):
         for _ in range(draw.integer(1, 3 if features.references else 1)):
             letter = draw.choice("rx") if features.references else "r"
@@ -247,7 +249,7 @@ def _limits(draw: Draw, minimum: int) -> Limits:
 
 
 def _segments(draw: Draw, module: Module, features: Features) -> None:
-    """Element and data segments; most active ones lie within."""
+    """Add element and data segments. Most active segments are in bounds."""
     for _ in range(draw.integer(0, 4)):
         flag = draw.integer(0, 7) if features.references else 0
         _add_element(draw, module, flag, draw.choice("rx") if flag & 4 and flag & 3 else "r")
@@ -270,7 +272,7 @@ def _data(draw: Draw, module: Module, features: Features) -> None:
 
 
 def _add_element(draw: Draw, module: Module, flag: int, letter: str) -> None:
-    """A segment of one encoding and type; none, where no table takes it."""
+    """Add an element segment of this encoding and type, unless it fits no table."""
     mode = "active" if not flag & 1 else "declared" if flag & 2 else "passive"
     functions = len(module.functions) + len(module.imports)
     table = 0
@@ -296,7 +298,7 @@ def _add_element(draw: Draw, module: Module, flag: int, letter: str) -> None:
 
 
 def _exports(draw: Draw, module: Module) -> None:
-    """Names for memories, globals and tables; sometimes the function that the loader calls."""
+    """Export the memory, globals and tables, and sometimes the loader's `handler` function."""
     if module.memories and draw.chance(0.8):
         module.exports.append(Export("memory", MEMORY, 0))
     for at in range(len(module.globals)):
@@ -311,5 +313,5 @@ def _exports(draw: Draw, module: Module) -> None:
 
 
 def generate(rng: random.Random) -> bytes:
-    """A valid module made from random numbers."""
+    """Generate a valid module from a random number generator."""
     return build(drawing.from_random(rng))

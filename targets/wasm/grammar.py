@@ -1,4 +1,4 @@
-"""Structure-aware mutations: a new module, or one taken apart, changed, and put together again."""
+"""Structure-aware mutations, which generate a new module or decode, change and re-encode one."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _BYTES: Final = (
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """A changed `data` of at most `max_size` bytes; the same arguments give the same bytes."""
+    """Return a mutation of `data` of at most `max_size` bytes. It depends only on the arguments."""
     draw = drawing.from_random(random)
     for _ in range(3):
         made = _mutated(data, draw)
@@ -42,21 +42,21 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 
 
 def mutate_embedded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Like `mutate`, with new modules that export much to a host."""
+    """Mutate like `mutate`, but favor new modules with many exports."""
     draw = drawing.from_random(random)
     made = generator.embedded(draw) if draw.chance(0.7) else _mutated(data, draw)
     return made if len(made) <= max_size else made[:max_size]
 
 
 def mutate_hostile(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Like `mutate`, with new modules that want too much."""
+    """Mutate like `mutate`, but favor new modules that exceed resource limits."""
     draw = drawing.from_random(random)
     made = hostile.build(draw) if draw.chance(0.5) else _mutated(data, draw)
     return made if len(made) <= max_size else made[:max_size]
 
 
 def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Like `mutate`, and mostly broken in one place."""
+    """Mutate like `mutate`, and usually introduce one error."""
     draw = drawing.from_random(random)
     made = proposals.build(draw) if draw.chance(0.1) else _mutated(data, draw)
     if draw.chance(0.7):
@@ -65,7 +65,7 @@ def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> byte
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Header and sections; what a minimizer may remove whole."""
+    """Split a module into its header and sections, which the minimizer can remove whole."""
     if data[:8] != HEADER:
         return [data]
     pieces = [data[:8]]
@@ -93,7 +93,10 @@ def _mutated(data: bytes, draw: Draw) -> bytes:
 
 
 def changed(module: Module, draw: Draw) -> Module:
-    """Some instructions of one body replaced by others of the same types; mostly valid still."""
+    """Replace some instructions of one body with others of the same type.
+
+    It usually stays valid.
+    """
     if not module.bodies:
         return module
     at = draw.integer(0, len(module.bodies) - 1)
@@ -123,7 +126,7 @@ def _instruction(found: Instruction, draw: Draw) -> Instruction:
 
 
 def broken(data: bytes, draw: Draw) -> bytes:
-    """One thing wrong: an immediate, a section's content, its size, order, count, or some bytes."""
+    """Introduce one error in an immediate, the bytes, or a section's content, size or position."""
     pick = draw.integer(0, 9)
     if pick == 0:
         return draw.choice(_TEXTS)
@@ -142,7 +145,7 @@ def broken(data: bytes, draw: Draw) -> bytes:
             parts.insert(draw.integer(0, len(parts)), (id_, content))
     elif pick == 7:
         size = leb.unsigned(draw.choice((*_NUMBERS, len(content) + 1, len(content) - 1 & 0xFF)))
-        if draw.chance(0.4):  # the right one, in as many bytes as are legal, or in more
+        if draw.chance(0.4):  # the correct size, padded to the legal maximum or beyond
             size = leb.unsigned(len(content), draw.choice((5, 6, 6, 7, 10)))
         before = HEADER + b"".join(section(*part) for part in parts[:at])
         after = b"".join(section(*part) for part in parts[at + 1 :])
@@ -154,7 +157,7 @@ def broken(data: bytes, draw: Draw) -> bytes:
 
 
 def _bytes(data: bytes, draw: Draw) -> bytes:
-    """Bytes changed, removed, doubled, inserted or cut off."""
+    """Change, remove, insert, append or truncate bytes."""
     out = bytearray(data)
     at = draw.integer(0, len(out))
     pick = draw.integer(0, 5)
@@ -175,7 +178,7 @@ def _bytes(data: bytes, draw: Draw) -> bytes:
 
 
 def _odd(data: bytes, draw: Draw) -> bytes:
-    """An index, limit, count or type of the module that does not fit the rest."""
+    """Change an index, count or type so that it no longer fits the rest of the module."""
     try:
         module = decode(data)
     except (Invalid, Unsupported):
@@ -241,10 +244,10 @@ def _loaded(draw: Draw) -> bytes:
 
 
 GRAMMAR: Final = Grammar(generator.build, tokens=tokens, change=mutate)
-"""Valid modules."""
+"""The grammar of valid modules."""
 EMBEDDED: Final = Grammar(generator.embedded, tokens=tokens, change=mutate_embedded)
-"""Modules that export much."""
+"""The grammar of modules with many exports."""
 HOSTILE: Final = Grammar(hostile.build, tokens=tokens, change=mutate_hostile)
-"""Modules that want too much."""
+"""The grammar of modules that exceed resource limits."""
 LOADED: Final = Grammar(_loaded, tokens=tokens, change=mutate_loaded)
-"""Modules, half of them broken in one place."""
+"""The grammar of modules of which half contain one error."""

@@ -1,7 +1,7 @@
-"""Makes modules whose instructions act on each other: one table or memory, its segments, and steps.
+"""Generates functions whose instructions interact through one table or memory and its segments.
 
-A step that traps hides those behind it, so places and lengths mostly lie within, and often end
-exactly where a table, memory or segment ends: an emptied one has room for nothing at all.
+A step that traps hides all later steps, so offsets and lengths are mostly in bounds. They often end
+exactly at the end of a table, memory or segment. A dropped segment has length zero.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fuzzfarm.targets.wasm.plan import CONST, DROP, GET, GLOBAL_SET, Code
 from fuzzfarm.targets.wasm.statements import Maker
 
 MAX_LEFT: Final = 30
-"""Instructions that one body has for sub-expressions, about."""
+"""The approximate budget of subexpression instructions per body."""
 MAX_STEPS: Final = 5
 SIGNATURES: Final = tuple(
     Signature(params, results)
@@ -31,26 +31,26 @@ _SIZE, _GROW = 0x3F, 0x40
 
 @dataclasses.dataclass(slots=True)
 class Scene:
-    """What one function plays with: a table or the memory, and a segment that fits it."""
+    """The table or memory that one function works on, and a matching segment."""
 
     maker: Maker
     table: int = -1
-    """Index of the table; -1: the memory."""
+    """The index of the table, or -1 for the memory."""
     letter: str = ""
     size: int = 0
-    """Elements or bytes that are there when the module starts."""
+    """The initial number of elements or bytes."""
     segment: int = -1
-    """Index of the segment; -1: there is none."""
+    """The index of the segment, or -1 if there is none."""
     held: int = 0
-    """What the segment still holds, as far as is known."""
+    """The presumed current length of the segment."""
 
     @property
     def draw(self) -> Draw:
-        """Where decisions come from."""
+        """The source of random decisions."""
         return self.maker.draw
 
     def span(self, *sizes: int) -> list[Code]:
-        """A start in each of the sizes, and one length: within, mostly."""
+        """Generate an offset for each of `sizes` and a common length, usually in bounds."""
         draw, room = self.draw, min(sizes)
         length = draw.choice((0, 1, room, draw.integer(0, min(room, 12))))
         length = min(length, room)
@@ -58,17 +58,17 @@ class Scene:
             draw.choice((0, size - length, draw.integer(0, size - length))) for size in sizes
         ]
         numbers.append(length)
-        if draw.chance(0.12):  # one beyond the end, or far beyond
+        if draw.chance(0.12):  # go just past the end, or far past it
             numbers[draw.integer(0, len(sizes))] += draw.choice((1, 1, 0x7FFFFFFF))
         return [[(CONST["i"], number)] for number in numbers]
 
     def spot(self) -> Code:
-        """The index of one element that is there, mostly."""
+        """Generate the index of a table element, usually in bounds."""
         last = self.size + self.draw.choice((-1, -1, -1, 0))
         return [(CONST["i"], max(0, self.draw.choice((0, last, self.draw.integer(0, self.size)))))]
 
     def value(self) -> Code:
-        """A reference for the table; those that are passed in are not null, mostly."""
+        """Generate a reference for the table, preferring parameters, which are usually not null."""
         maker = self.maker
         if self.letter == "x" and "x" in maker.signature.params and self.draw.chance(0.6):
             return [(GET, maker.signature.params.index("x"))]
@@ -76,7 +76,7 @@ class Scene:
 
 
 def definitions(draw: Draw, module: Module) -> None:
-    """The tables, mostly small, and the memory, mostly of a page."""
+    """Add small tables and, usually, a memory of about one page."""
     first = draw.choice("rx")
     others = "".join(draw.choice("rx") for _ in range(draw.integer(0, 2)))
     for letter in first + others:
@@ -88,12 +88,12 @@ def definitions(draw: Draw, module: Module) -> None:
 
 
 def signature(draw: Draw) -> Signature:
-    """A type that is called with references that are not null, and shows some result."""
+    """Choose a signature. Most take a reference or return a result that reveals the state."""
     return draw.choice(SIGNATURES)
 
 
 def body(maker: Maker, module: Module) -> Code:
-    """Steps over one table or memory, then what they left behind."""
+    """Generate steps on one table or memory, followed by results that reveal their effect."""
     scene = _scene(maker, module)
     steps = _OF_TABLES if scene.table >= 0 else _OF_MEMORIES
     code: Code = []
@@ -118,7 +118,7 @@ def _scene(maker: Maker, module: Module) -> Scene:
         fits = [at for at, part in enumerate(module.elements) if part.type == table.type]
     if fits:
         scene.segment = draw.choice(fits)
-        # Functions are called several times: one that was called before may have dropped it.
+        # Functions are called several times, so an earlier call may have dropped the segment.
         scene.held = 0 if draw.chance(0.3) else sizes[scene.segment]
     return scene
 
@@ -137,7 +137,7 @@ def _init(scene: Scene) -> Code:
 
 
 def _forget(scene: Scene) -> Code:
-    """Drop the segment, and mostly go on with it."""
+    """Generate code that drops the segment and usually uses it afterwards."""
     if scene.segment < 0:
         return []
     name = "elem.drop" if scene.table >= 0 else "data.drop"
@@ -155,7 +155,7 @@ def _fill(scene: Scene) -> Code:
 
 
 def _copy(scene: Scene) -> Code:
-    """Within, overlapping or not, or between two tables of a type."""
+    """Generate a copy within the memory or table, or between two tables of the same type."""
     if scene.table < 0:
         return _joined(scene.span(scene.size, scene.size), (CODES["memory.copy"],))
     tables = scene.maker.plan.tables
@@ -165,7 +165,7 @@ def _copy(scene: Scene) -> Code:
 
 
 def _grow(scene: Scene) -> Code:
-    """More room, or none; what is new is looked at."""
+    """Generate growth by a few elements or none, and often read the last table element."""
     by: Code = [(CONST["i"], scene.draw.choice((0, 1, 1, 2, 3)))]
     if scene.table < 0:
         return [*by, (_GROW,), (DROP,)]
@@ -176,7 +176,7 @@ def _grow(scene: Scene) -> Code:
 
 
 def _last(scene: Scene) -> Code:
-    """The index of the last element, as large as the table may be by now."""
+    """Generate the index of the table's current last element."""
     return [(CODES["table.size"], scene.table), (CONST["i"], 1), (CODES["i32.sub"],)]
 
 
@@ -189,7 +189,7 @@ def _get(scene: Scene) -> Code:
 
 
 def _kept(scene: Scene) -> Code:
-    """A reference on the stack: into a global, or gone."""
+    """Generate code that stores the top reference in a global, or drops it."""
     found = [
         at for at, (letter, mutable) in enumerate(scene.maker.plan.globals)
         if mutable and letter == scene.letter
@@ -198,7 +198,7 @@ def _kept(scene: Scene) -> Code:
 
 
 def _call(scene: Scene) -> Code:
-    """A call through the table, of what it holds or of nothing."""
+    """Generate an indirect call through a table element, which may be null."""
     if scene.letter != "r":
         return _get(scene)
     types = scene.maker.plan.types
@@ -213,7 +213,7 @@ def _statement(scene: Scene) -> Code:
 
 
 def _seen(scene: Scene, letter: str) -> Code:
-    """A result that tells what the steps did."""
+    """Generate a result that reveals the effect of the steps."""
     maker, draw = scene.maker, scene.draw
     if letter == "x" and scene.letter == "x":
         return [*(scene.spot() if draw.chance(0.6) else _last(scene)), (_GET, scene.table)]

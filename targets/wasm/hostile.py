@@ -1,4 +1,4 @@
-"""Makes modules that want too much: time, memory, tables, stack. All are valid."""
+"""Generates valid modules that demand too much time, memory, table space or stack."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ ELEMENTS: Final = (1, 2, 10, 1000, 100000, 10_000_001, 0x7FFFFFFF, 0xFFFFFFFF)
 
 
 def build(draw: Draw) -> bytes:
-    """A module whose functions want one thing each, under the limits or far above them."""
+    """Generate a module whose functions each use one resource, below or far above its limit."""
     module = Module(types=[Signature(), Signature("", "i"), Signature("i", "i")])
     module.memories.append(Limits(draw.integer(0, 2), draw.choice((None, None, 3, 100, 65536))))
     letter = draw.choice("rx")
@@ -111,5 +111,5 @@ _KINDS: Final = (_spin, _count, _recurse, _tail, _grow, _grow, _grow_much, _grow
 
 
 def generate(rng: random.Random) -> bytes:
-    """A hostile module made from random numbers."""
+    """Generate a resource-hungry module from a random number generator."""
     return build(drawing.from_random(rng))

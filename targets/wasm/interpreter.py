@@ -1,7 +1,8 @@
-"""A small interpreter of checked modules: the second engine that is always there.
+"""A small interpreter for validated modules, with which every engine is compared.
 
-It raises Undetermined where the specification leaves the result to the engine (bits of a NaN,
-whether memory can grow, how deep calls may nest), so that whoever compares stops there.
+It raises Undetermined where the specification leaves the result to the engine, so that the
+comparison stops there. Examples are the bits of a NaN, whether memory can grow, and the maximum
+call depth.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from fuzzfarm.targets.wasm.store import Function, GlobalCell, Memory, References
 from fuzzfarm.targets.wasm.validator import Checked
 
 MAX_DEPTH: Final = 60
-"""Nested calls; engines overflow somewhere far above."""
+"""The maximum call depth. Real engines overflow their stack far above it."""
 MAX_FUEL: Final = 8_000
 IMPORTED_PAGES: Final = 1
 IMPORTED_ELEMENTS: Final = 4
@@ -28,12 +29,12 @@ _GLOBAL_GET: Final = CODES["global.get"]
 
 
 class Instance:
-    """A running module. Instructions executed count against `fuel`, over all calls."""
+    """A module instance. The instructions of all calls count against the same `fuel`."""
 
     def __init__(
         self,
         checked: Checked,
-        budget: Budget = Budget(),  # noqa: B008 - frozen, and means: no budget
+        budget: Budget = Budget(),  # noqa: B008 - the default is frozen and sets no limits
         fault: str = "",
         recorded: dict[int, list[tuple[Any, ...]]] | None = None,
     ) -> None:
@@ -41,9 +42,9 @@ class Instance:
         self.checked = checked
         self.fuel = MAX_FUEL if budget.fuel is None else budget.fuel
         self.calls: list[tuple[Any, ...]] = []
-        """Calls of host functions, in order."""
+        """The calls of host functions, in order."""
         self.operands = recorded
-        """Filled, if given: opcode → what it was executed on, of instructions that compute."""
+        """If given, this collects the operands of each computing instruction by opcode."""
         self.types = module.types
         self.functions: list[Function] = []
         self.tables: list[References] = []
@@ -78,7 +79,7 @@ class Instance:
             raise Undetermined("import that is no function")
 
     def constant(self, found: tuple[Any, ...]) -> Any:
-        """Value of a constant expression."""
+        """Evaluate a constant expression."""
         code = found[0]
         if code == _REF_NULL:
             return None
@@ -105,7 +106,7 @@ class Instance:
             self.invoke(self.functions[module.start], (), 0)
 
     def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
-        """Call an exported function; Undetermined as said above."""
+        """Call an exported function. Raise Undetermined if the result is up to the engine."""
         kind, index = self.exports[name]
         if kind != FUNCTION:
             raise KeyError(name)
@@ -113,7 +114,7 @@ class Instance:
 
     @staticmethod
     def outcome(run: Callable[[], Sequence[Any]]) -> Outcome:
-        """How `run` ended."""
+        """Call `run` and convert its results, trap or host error to an `Outcome`."""
         try:
             return Outcome("values", tuple(run()))
         except Trap as trap:
@@ -122,7 +123,7 @@ class Instance:
             return Outcome(FAILED)
 
     def invoke(self, function: Function, arguments: Sequence[Any], depth: int) -> Sequence[Any]:
-        """Results of a function."""
+        """Call a function and return its results."""
         while True:
             if function.host:
                 self.calls.append((function.host, *arguments))
@@ -136,15 +137,15 @@ class Instance:
             return result
 
     def memory(self, name: str) -> bytes:
-        """Content of an exported memory."""
+        """Return the content of an exported memory."""
         return bytes(self.memories[self._exported(name, MEMORY)].content)
 
     def value(self, name: str) -> Any:
-        """Value of an exported global."""
+        """Return the value of an exported global."""
         return self.globals[self._exported(name, GLOBAL)].value
 
     def table_size(self, name: str) -> int:
-        """Elements of an exported table."""
+        """Return the number of elements in an exported table."""
         return len(self.tables[self._exported(name, TABLE)].items)
 
     def _exported(self, name: str, wanted: int) -> int:

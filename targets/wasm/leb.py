@@ -1,10 +1,10 @@
-"""LEB128 numbers: read in every legal length, written in any length that was asked for."""
+"""Encodes LEB128 numbers, optionally padded to a given length."""
 
 from __future__ import annotations
 
 
 def unsigned(value: int, size: int = 0) -> bytes:
-    """`value` (0 or above) in at least `size` bytes, padded as the format allows.
+    """Encode a non-negative `value` in at least `size` bytes.
 
     >>> unsigned(5), unsigned(5, 3)
     (b'\\x05', b'\\x85\\x80\\x00')
@@ -21,7 +21,7 @@ def unsigned(value: int, size: int = 0) -> bytes:
 
 
 def signed(value: int, size: int = 0) -> bytes:
-    """`value` in at least `size` bytes, its sign repeated.
+    """Encode a signed `value` in at least `size` bytes, padded by sign extension.
 
     >>> signed(-1), signed(-1, 2), signed(64)
     (b'\\x7f', b'\\xff\\x7f', b'\\xc0\\x00')

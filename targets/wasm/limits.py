@@ -1,7 +1,8 @@
-"""Check: a hostile module is stopped by its budget, and the engine works on as before.
+"""The `limits` check: resource limits stop a hostile module, and the engine still works afterwards.
 
-Every valid module runs with little fuel, memory and table space. Where it ends by itself it ends as
-in the interpreter with the same limits: `memory.grow` and `table.grow` above them give -1.
+Every valid module runs with little fuel, memory and table space. A call that finishes must match
+the interpreter with the same limits, in which `memory.grow` and `table.grow` beyond a limit return
+-1.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ _ANSWER: Final = encode(
 
 
 def check(data: bytes, subject: Any) -> None:
-    """Violation when a limit does not hold; other inputs than valid modules say nothing."""
+    """Raise Violation if a limit is not enforced. Invalid modules are skipped."""
     try:
         checked = validate(decode(data))
     except (Invalid, Unsupported):
@@ -63,7 +64,7 @@ def check(data: bytes, subject: Any) -> None:
     try:
         program = subject.start(data, BUDGET)
     except (Refused, Unlinkable):
-        return  # `load` looks into that
+        return  # `load` checks rejections
     if isinstance(program, Outcome):
         _require_ended("start", program)
     else:
@@ -76,7 +77,7 @@ def check(data: bytes, subject: Any) -> None:
 
 
 def _bounded(checked: Checked, subject: Any) -> bool:
-    """Whether nothing grows that the engine's release cannot limit."""
+    """Return whether the release can limit growth, or the module never grows anything."""
     if subject.has_limits:
         return True
     codes = {item[0] for body in checked.module.bodies for item in body.code}
@@ -104,7 +105,7 @@ def _run(checked: Checked, program: Any, subject: Any) -> None:
 
 
 def _instance(checked: Checked) -> Instance | None:
-    """The interpreter on the same budget, but with more fuel; None: it makes no statement."""
+    """Instantiate on the interpreter with the same limits but more fuel. Return None on failure."""
     budget = Budget(None, BUDGET.memory_bytes, BUDGET.table_elements)
     made: list[Instance] = []
 
@@ -122,7 +123,7 @@ def _instance(checked: Checked) -> Instance | None:
 def _compared(
     instance: Instance, checked: Checked, export: Export, arguments: list[Any], found: Outcome
 ) -> Instance | None:
-    """The interpreter after the same call, unless it makes no statement on what follows."""
+    """Compare a call with the interpreter. Return the instance, or None if it is undetermined."""
     instance.fuel = MAX_FUEL
     try:
         mine = instance.call(export.name, arguments)
@@ -167,7 +168,7 @@ def _require_sizes(checked: Checked, program: Any) -> None:
 
 
 def _timed(data: bytes, checked: Checked, subject: Any) -> None:
-    """Stopped from outside at once: every call of code that was reached ends so."""
+    """Check that every call is interrupted once the epoch deadline has passed."""
     if checked.module.start is not None:
         return
     program = subject.start(data, TIMED)

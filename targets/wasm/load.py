@@ -1,8 +1,8 @@
-"""Check: a module is accepted exactly when it is valid, in whatever way it is loaded.
+"""The `load` check: every way of loading accepts a module exactly if it is valid.
 
-The farm's validator decides; where it makes no statement, the ways of loading must still agree, and
-nothing may end but by the documented error. A loader is also held to its own contract: size, binary
-magic, imports, hash, and an answer when the handler is missing.
+The reference validator decides validity. If it has no verdict, the ways of loading must still agree
+and raise only documented errors. The reference loader is also checked against its contract for
+size, magic bytes, imports, hash and a missing handler.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ from fuzzfarm.targets.wasm.reference import HANDLER, MISSING, Loader, Rejected
 from fuzzfarm.targets.wasm.validator import Checked, validate
 
 PEAK: Final = resource.Bound(fixed=2 << 20, per_byte=2000)
-"""Memory that loading may use."""
+"""The memory that loading may use."""
 
 
 def verdict(data: bytes) -> Checked | str | None:
-    """The module when it is valid, the rule that it breaks, or None: no statement."""
+    """Return the validated module, the rule that it breaks, or None if there is no verdict."""
     try:
         return validate(decode(data))
     except Invalid as invalid:
@@ -35,7 +35,7 @@ def verdict(data: bytes) -> Checked | str | None:
 
 
 def check(data: bytes, subject: Engine) -> None:
-    """Violation when a promise is broken; what is undocumented escapes."""
+    """Raise Violation for a wrong verdict or a broken contract. Undocumented errors propagate."""
     expected = verdict(data)
     if isinstance(subject, Loader):
         _contract(data, subject, expected)
@@ -88,7 +88,7 @@ def _contract(data: bytes, loader: Loader, expected: Checked | str | None) -> No
 
 
 def _reason(data: bytes, expected: Checked | str) -> str:
-    """Why the loader's contract rejects the bytes; empty when it does not."""
+    """Return why the loader's contract rejects the bytes, or "" if it accepts them."""
     if data[:4] != MAGIC:
         return "not a binary"
     if not isinstance(expected, Checked):
@@ -103,7 +103,7 @@ def _reason(data: bytes, expected: Checked | str) -> str:
 
 
 def _sizes(data: bytes, loader: Loader) -> None:
-    """The limit of size is exact: tried where the bytes at hand lie at, and one above it."""
+    """Check that the size limit is exact, with limits at and just below the input's size."""
     if zlib.crc32(data) % 8 and resource.every > 1:
         return
     if not loader.limited(len(data)).verdicts(data)["deploy"]:

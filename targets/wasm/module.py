@@ -1,4 +1,4 @@
-"""What a module is made of, and the three verdicts on one: valid, invalid, unsupported.
+"""The parts of a module, and the exceptions for invalid and unsupported modules.
 
 Value types are single letters, so that a sequence of types is a string: `i` i32, `I` i64, `f` f32,
 `F` f64, `V` v128, `r` funcref, `x` externref.
@@ -28,20 +28,20 @@ KINDS: Final = ("function", "table", "memory", "global")
 
 
 class Invalid(Exception):
-    """The module is malformed or does not validate; the text names the rule, not the input."""
+    """The module is malformed or fails validation. The message names the rule and has no input."""
 
 
 class Unsupported(Exception):
-    """The module uses what the validator makes no statement about; the text names it."""
+    """The module uses a feature on which the validator has no verdict. The message names it."""
 
 
 Instruction = tuple[Any, ...]
-"""(opcode, immediates…); opcodes with a prefix byte are `prefix << 16 | number`."""
+"""A tuple (opcode, immediates…). An opcode with a prefix byte is `prefix << 16 | number`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Signature:
-    """Parameters and results of a function or block."""
+    """The parameter and result types of a function or block."""
 
     params: str = ""
     results: str = ""
@@ -49,7 +49,7 @@ class Signature:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Limits:
-    """Sizes of a table (elements) or memory (pages)."""
+    """The size limits of a table (in elements) or memory (in pages)."""
 
     minimum: int
     maximum: int | None = None
@@ -65,7 +65,7 @@ class Table:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class GlobalType:
-    """Type of a global."""
+    """The type of a global."""
 
     type: str
     mutable: bool
@@ -73,7 +73,7 @@ class GlobalType:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Global:
-    """A global with its first value."""
+    """A global with its initializer."""
 
     type: GlobalType
     init: Instruction
@@ -81,7 +81,8 @@ class Global:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Import:
-    """`description` is a type index, Table, Limits or GlobalType, by `kind`."""
+    """An import. Depending on `kind`, `description` is a type index, Table, Limits or
+    GlobalType."""
 
     module: str
     name: str
@@ -91,7 +92,7 @@ class Import:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Export:
-    """A name for something of the module."""
+    """An exported function, table, memory or global."""
 
     name: str
     kind: int
@@ -100,7 +101,10 @@ class Export:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Element:
-    """References for a table. `mode` is active, passive or declared; `flag` the encoding, 0–7."""
+    """An element segment.
+
+    `mode` is active, passive or declared, and `flag` is the encoding, 0–7.
+    """
 
     mode: str
     type: str
@@ -112,7 +116,7 @@ class Element:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Data:
-    """Bytes for a memory; active when it has an offset."""
+    """A data segment, which is active if it has an offset."""
 
     content: bytes
     offset: Instruction | None = None
@@ -121,7 +125,7 @@ class Data:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Body:
-    """Locals in runs of one type, and the instructions up to the last `end`."""
+    """A function body: runs of locals of one type, and the instructions with the final `end`."""
 
     locals: tuple[tuple[int, str], ...]
     code: tuple[Instruction, ...]
@@ -129,7 +133,7 @@ class Body:
 
 @dataclasses.dataclass(slots=True)
 class Module:
-    """A module as its bytes say."""
+    """A decoded module, which need not be valid."""
 
     types: list[Signature] = dataclasses.field(default_factory=list)
     imports: list[Import] = dataclasses.field(default_factory=list)
@@ -146,21 +150,21 @@ class Module:
     customs: list[tuple[str, bytes]] = dataclasses.field(default_factory=list)
 
     def imported(self, kind: int) -> list[Any]:
-        """Descriptions of the imports of one kind."""
+        """Return the descriptions of the imports of one kind."""
         return [item.description for item in self.imports if item.kind == kind]
 
     def function_types(self) -> list[int]:
-        """Type index of every function, imported ones first."""
+        """Return the type index of every function, starting with the imported functions."""
         return [*self.imported(FUNCTION), *self.functions]
 
     def all_tables(self) -> list[Table]:
-        """Every table, imported ones first."""
+        """Return all tables, starting with the imported tables."""
         return [*self.imported(TABLE), *self.tables]
 
     def all_memories(self) -> list[Limits]:
-        """Every memory, imported ones first."""
+        """Return all memories, starting with the imported memories."""
         return [*self.imported(MEMORY), *self.memories]
 
     def global_types(self) -> list[GlobalType]:
-        """Type of every global, imported ones first."""
+        """Return the type of every global, starting with the imported globals."""
         return [*self.imported(GLOBAL), *(item.type for item in self.globals)]

@@ -1,8 +1,8 @@
-"""What numeric instructions compute. Integers are unsigned; floats are their bits, so that the
-payload of a NaN lives through everything that must keep it.
+"""The semantics of the numeric instructions.
 
-Which NaN an arithmetic instruction gives is up to the engine: it is an AnyNan here, and who looks
-at its bits gets Undetermined.
+Integers are unsigned. Floats are represented by their bits, so that a NaN payload is preserved
+wherever it must be. The engine chooses the NaN that an arithmetic instruction returns. Here that is
+an `AnyNan`, and using its bits raises Undetermined.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ M64: Final = 0xFFFFFFFFFFFFFFFF
 
 
 class Trap(Exception):
-    """The program ended by a trap; the first argument is its kind, see `TRAPS`."""
+    """The program trapped. The first argument is the kind of trap (see `TRAPS`)."""
 
 
 class Undetermined(Exception):
-    """From here on engines may differ: the text names why."""
+    """Engines may legitimately differ from this point on. The message gives the reason."""
 
 
 TRAPS: Final = (
@@ -33,7 +33,7 @@ TRAPS: Final = (
 
 
 class AnyNan(int):
-    """The bits of a NaN that the engine may choose (always a quiet one)."""
+    """A quiet NaN whose exact bits the engine may choose."""
 
 
 NAN: Final = {32: AnyNan(0x7FC00000), 64: AnyNan(0x7FF8000000000000)}
@@ -45,12 +45,12 @@ _U64: Final = struct.Struct("<Q")
 
 
 def as_signed(value: int, bits: int) -> int:
-    """Two's complement read as a signed number."""
+    """Interpret `value` as a signed two's complement number."""
     return value - (1 << bits) if value >> (bits - 1) else value
 
 
 def from_bits(value: int, bits: int) -> float:
-    """The float with these bits."""
+    """Return the float with these bits."""
     if bits == 32:
         number: float = _F32.unpack(_U32.pack(value))[0]
     else:
@@ -59,7 +59,7 @@ def from_bits(value: int, bits: int) -> float:
 
 
 def to_bits(number: float, bits: int) -> int:
-    """The bits of `number`, rounded to the type; AnyNan for every NaN."""
+    """Return the bits of `number` rounded to the type, or an `AnyNan` for any NaN."""
     if math.isnan(number):
         return NAN[bits]
     if bits == 64:
@@ -73,14 +73,14 @@ def to_bits(number: float, bits: int) -> int:
 
 
 def is_nan(value: int, bits: int) -> bool:
-    """Whether these are the bits of a NaN."""
+    """Return whether these are the bits of a NaN."""
     if bits == 32:
         return value & 0x7FFFFFFF > 0x7F800000
     return value & 0x7FFFFFFFFFFFFFFF > 0x7FF0000000000000
 
 
 def looked_at(value: int) -> int:
-    """`value` where its bits are used; Undetermined if the engine chose them."""
+    """Return `value` for use as bits. Raise Undetermined if the engine may choose them."""
     if value.__class__ is AnyNan:
         raise Undetermined("bits of a NaN")
     return value
@@ -119,23 +119,23 @@ def _remainder_unsigned(a: int, b: int) -> int:
 
 
 def rotate_left(a: int, b: int, bits: int) -> int:
-    """Rotated by `b` modulo the width."""
+    """Rotate `a` left by `b` modulo the width."""
     b %= bits
     return (a << b | a >> (bits - b)) & ((1 << bits) - 1)
 
 
 def count_leading(a: int, bits: int) -> int:
-    """Zero bits from the top."""
+    """Count the leading zero bits."""
     return bits - a.bit_length()
 
 
 def count_trailing(a: int, bits: int) -> int:
-    """Zero bits from the bottom."""
+    """Count the trailing zero bits."""
     return (a & -a).bit_length() - 1 if a else bits
 
 
 def extend(a: int, low: int, bits: int) -> int:
-    """The lowest `low` bits with their sign repeated up to `bits`."""
+    """Sign-extend the lowest `low` bits to `bits` bits."""
     return as_signed(a & ((1 << low) - 1), low) & ((1 << bits) - 1)
 
 
@@ -179,7 +179,7 @@ def _integer_functions(bits: int) -> dict[str, Callable[..., int]]:
 
 
 def divide(x: float, y: float) -> float:
-    """As IEEE 754 has it, also by zero."""
+    """Divide according to IEEE 754, including division by zero."""
     if y:
         return x / y
     if not x or math.isnan(x):
@@ -188,7 +188,7 @@ def divide(x: float, y: float) -> float:
 
 
 def minimum(x: float, y: float) -> float:
-    """A NaN wins; -0 is below +0."""
+    """Return the minimum. A NaN propagates, and -0 is less than +0."""
     if math.isnan(x) or math.isnan(y):
         return math.nan
     if x == y == 0:
@@ -197,7 +197,7 @@ def minimum(x: float, y: float) -> float:
 
 
 def maximum(x: float, y: float) -> float:
-    """A NaN wins; -0 is below +0."""
+    """Return the maximum. A NaN propagates, and -0 is less than +0."""
     if math.isnan(x) or math.isnan(y):
         return math.nan
     if x == y == 0:
@@ -206,12 +206,12 @@ def maximum(x: float, y: float) -> float:
 
 
 def square_root(x: float) -> float:
-    """NaN below zero; -0 stays."""
+    """Return the square root. It is NaN for a negative number, and -0 for -0."""
     return math.sqrt(x) if x >= 0 else math.nan
 
 
 def rounder(how: Callable[[float], int]) -> Callable[[float], float]:
-    """A rounding to whole numbers that keeps infinities, NaN and the sign of zero."""
+    """Wrap a rounding function to preserve infinities, NaN and the sign of zero."""
 
     def rounded(x: float) -> float:
         if math.isnan(x) or abs(x) >= 2.0**52:
@@ -275,7 +275,7 @@ def _float_functions(bits: int) -> dict[str, Callable[..., int]]:
 
 
 def truncate(number: float, bits: int, *, signed: bool, saturate: bool) -> int:
-    """The whole part as an integer; outside of its range the nearest one, or a trap."""
+    """Truncate a float to an integer. Saturate or trap if it is out of range."""
     low, high = (-(1 << (bits - 1)), (1 << (bits - 1)) - 1) if signed else (0, (1 << bits) - 1)
     if math.isnan(number):
         if saturate:
@@ -291,7 +291,7 @@ def truncate(number: float, bits: int, *, signed: bool, saturate: bool) -> int:
 
 
 def to_float(whole: int, bits: int) -> int:
-    """Bits of the float nearest to an integer, rounded once."""
+    """Return the bits of the float nearest to an integer, without double rounding."""
     size = whole.bit_length()
     if bits == 32 and size > 53:
         cut = size - 40
@@ -341,4 +341,4 @@ def _functions() -> dict[int, Callable[..., int]]:
 
 
 SCALAR: Final = _functions()
-"""Opcode → function of its operands. Vector instructions are in `vectors.py`."""
+"""Maps an opcode to the function of its operands. Vector instructions are in `vectors.py`."""

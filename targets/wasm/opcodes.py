@@ -1,4 +1,4 @@
-"""Every instruction that the farm knows: its number, name, immediates and types."""
+"""The table of all supported instructions, with their opcodes, names, immediates and types."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ SIMD: Final = 0xFD0000
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Operation:
-    """One instruction. `params` and `results` are its types where they are the same everywhere.
+    """An instruction. `params` and `results` are set if they do not depend on the context.
 
-    `immediate` names what follows the opcode; `width` is the access's size in bytes.
+    `immediate` is the kind of data that follows the opcode. `width` is the size of a memory access
+    in bytes.
     """
 
     code: int
@@ -245,9 +246,9 @@ PLAIN: Final = tuple(
     for operation in OPERATIONS.values()
     if operation.immediate in ("", "lane", "shuffle") and operation.results
 )
-"""Instructions that only take operands and give one result."""
+"""The instructions that only take operands and produce one result."""
 
 PROPOSED: Final = frozenset({0x06, 0x07, 0x08, 0x09, 0x0A, 0x14, 0x15, 0x18, 0x19, 0x1F, 0xD3, 0xD4,
                              0xD5, 0xD6, 0xFB, 0xFE, *range(0xE0, 0xE7)})  # fmt: skip
-"""Opcodes of proposals that the validator makes no statement about."""
+"""The opcodes of proposals on which the validator has no verdict."""
 LANES: Final = {"i8x16": 16, "i16x8": 8, "i32x4": 4, "i64x2": 2, "f32x4": 4, "f64x2": 2}

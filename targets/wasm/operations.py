@@ -1,4 +1,5 @@
-"""Runs the flat code of one function: a loop over prepared instructions and a stack of values."""
+"""Executes the flat code of one function as a loop over prepared instructions with a value
+stack."""
 
 from __future__ import annotations
 
@@ -24,11 +25,11 @@ _FUNCTIONS: Final = {**SCALAR, **VECTOR}
 
 
 class Instance(Protocol):
-    """What instructions see of a running module, and change."""
+    """The state of a module instance that instructions read and change."""
 
     fuel: int
     operands: dict[int, list[tuple[Any, ...]]] | None
-    """Filled, if there: opcode → what it was executed on, of instructions that compute."""
+    """If set, this collects the operands of each computing instruction by opcode."""
     types: list[Signature]
     functions: list[Function]
     tables: list[References]
@@ -38,12 +39,12 @@ class Instance(Protocol):
     data: list[bytes]
 
     def invoke(self, function: Function, arguments: Sequence[Any], depth: int) -> Sequence[Any]:
-        """Results of a function."""
+        """Call a function and return its results."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class TailCall:
-    """A function leaves itself for another one."""
+    """A pending tail call, which replaces the current function."""
 
     function: Function
     arguments: Sequence[Any]
@@ -58,13 +59,13 @@ _DIRECT: Final = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Preparation:
-    """Makes flat code ready to run; `fault` is a planted one."""
+    """Converts flat code to the form that `run` executes. `fault` names an injected bug."""
 
     types: list[Signature]
     fault: str = ""
 
     def code(self, flat: Sequence[tuple[Any, ...]]) -> tuple[Prepared, ...]:
-        """Instructions as (what to do, its parameters…)."""
+        """Convert each instruction to a tuple of an action and its parameters."""
         return tuple([self._one(instruction) for instruction in flat])
 
     def _one(self, instruction: tuple[Any, ...]) -> Prepared:
@@ -88,7 +89,7 @@ class Preparation:
 
 
 def _faulty(fault: str, name: str, function: Callable[..., int]) -> Callable[..., int]:
-    """A planted fault of one instruction."""
+    """Return `function`, or a wrong version of it if the injected bug affects this instruction."""
     if fault == "rotate-unmasked" and name == "i64.rotl":
         return lambda a, b: ((a << b % 128) | (a >> (64 - b % 64))) & 0xFFFFFFFFFFFFFFFF
     if fault == "division-rounds-down" and name == "i32.div_s":
@@ -104,7 +105,7 @@ def _faulty(fault: str, name: str, function: Callable[..., int]) -> Callable[...
 
 
 def _access(instruction: tuple[Any, ...]) -> Prepared:
-    """A load or store: where, how many bytes, and what to make of them."""
+    """Prepare a load or store with its offset, its width and the conversion of loaded bytes."""
     code, _, offset = instruction
     operation = OPERATIONS[code]
     name = operation.name
@@ -128,10 +129,11 @@ def _from_bytes(content: bytes) -> int:
     return int.from_bytes(content, "little")
 
 
-def run(  # noqa: PLR0912, PLR0915 - one loop, one branch for each kind: calls would halve its speed
+# One loop with a branch per kind; function calls would halve its speed.
+def run(  # noqa: PLR0912, PLR0915 - see above
     instance: Instance, function: Function, arguments: Sequence[Any], depth: int
 ) -> Sequence[Any] | TailCall:
-    """Results of a function of the module."""
+    """Execute a function of the module and return its results or its tail call."""
     code = function.code
     values: Stack = [*arguments, *(None if letter in "rx" else 0 for letter in function.locals)]
     stack: Stack = []
@@ -190,7 +192,7 @@ def run(  # noqa: PLR0912, PLR0915 - one loop, one branch for each kind: calls w
 
 
 def _next(found: Prepared, stack: Stack, at: int) -> int:
-    """Where it goes on after a branch; values under those carried are dropped."""
+    """Return the next position after a branch, and unwind the stack below the carried values."""
     kind, label, _ = found
     if kind == _JUMP:
         return int(label[0])

@@ -1,4 +1,4 @@
-"""What the makers of bodies share: the codes they write most, and what a body may refer to."""
+"""Common opcodes, features and module definitions for the generators of function bodies."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _ALL_BY: Final = _by_result(PLAIN)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
-    """What a generated module may use beside the MVP, and nothing when `mvp`."""
+    """The features beyond the MVP that a generated module may use. `mvp` allows none."""
 
     simd: bool = False
     tail_call: bool = False
@@ -43,17 +43,17 @@ class Features:
 
     @property
     def plain(self) -> tuple[Operation, ...]:
-        """Scalar instructions that only compute."""
+        """The scalar instructions that only compute a value."""
         return _FIRST if self.mvp else _SCALAR
 
     def giving(self, letter: str) -> tuple[Operation, ...]:
-        """Instructions that compute a value of this type."""
+        """Return the instructions that compute a value of this type."""
         return (_ALL_BY if self.simd else _FIRST_BY if self.mvp else _SCALAR_BY)[letter]
 
 
 @dataclasses.dataclass(slots=True)
 class Plan:
-    """What the bodies of a module may refer to."""
+    """The definitions that the function bodies of a module may refer to."""
 
     features: Features
     types: list[Signature]
@@ -65,4 +65,4 @@ class Plan:
     data: int
     declared: list[int]
     imported: int = 0
-    """How many of the functions are the host's."""
+    """The number of functions that are imported from the host."""

@@ -1,7 +1,7 @@
-"""Modules of proposals that the validator makes no statement about: large sizes, many memories.
+"""Generates modules that use proposals unknown to the validator: 64-bit sizes, several memories.
 
-What such a module does is not compared. It is loaded in every way that agrees on it, and made an
-instance of where what it wants is little, or more than any machine has: then it is refused.
+Their behavior is not compared. All ways of loading must agree on them. They are instantiated only
+if their sizes are small, or so large that every machine must reject them.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ START: Final = 8
 _TABLES, _MEMORIES = 4, 5
 _MAXIMUM, _SHARED, _WIDE, _PAGE = 1, 2, 4, 8
 LITTLE: Final = 100
-"""Elements or pages that every machine has."""
+"""A number of elements or pages that every machine can allocate."""
 HUGE: Final = 1 << 45
-"""Elements or pages that no machine has."""
+"""A number of elements or pages that no machine can allocate."""
 _SIZES: Final = (
     0, 1, 2, LITTLE, 0xFFFF, 0x10000, 0x10001, 0x7FFFFFFF, 0xFFFFFFFF, 0x100000000, 1 << 47,
     1 << 48, (1 << 48) + 1, 1 << 60, 1 << 61, (1 << 61) - 1, 1 << 63, (1 << 63) - 1, (1 << 64) - 1,
@@ -28,7 +28,7 @@ _SIZES: Final = (
 
 
 def build(draw: Draw) -> bytes:
-    """A few tables or memories with limits of any flags and sizes."""
+    """Generate a module with a few tables or memories whose limits have random flags and sizes."""
     parts = []
     for id_ in (_TABLES, _MEMORIES):
         count = draw.choice((0, 1, 1, 2))
@@ -51,7 +51,7 @@ def _limited(draw: Draw, table: bool) -> bytes:
 
 
 def modest(data: bytes) -> bool:
-    """Whether an instance wants little, or what no machine has, and runs nothing."""
+    """Return whether a module has no start function and only tiny or impossibly large sizes."""
     sizes: list[int] = []
     for id_, content in sections(data):
         if id_ == START:
@@ -80,7 +80,7 @@ def _minimums(content: bytes, table: bool) -> list[int]:
 
 
 def _number(content: bytes, at: int) -> tuple[int, int]:
-    """An unsigned number, and where it ends."""
+    """Read an unsigned LEB128 number and return it with its end offset."""
     value = shift = 0
     while True:
         byte = content[at]

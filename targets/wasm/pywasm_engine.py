@@ -1,7 +1,7 @@
-"""pywasm behind the farm's small interface: releases 0.4, 1.x and 2.x, whose APIs share little.
+"""The adapter for pywasm 0.4, 1.x and 2.x, whose APIs have little in common.
 
-pywasm validates nothing and documents no errors: a trap is any exception, and what it accepts says
-nothing. Features are probed, as every release has others.
+pywasm does not validate and documents no errors. Any exception therefore counts as a trap, and
+accepting an invalid module is not a bug. Features are probed, because they differ between releases.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ OFFERED: Final = {
     key: found for key, found in HOST.items()
     if len(found.results) < 2 and "x" not in found.params
 }  # fmt: skip
-"""Host functions that every release can be given."""
+"""The host functions that every release supports."""
 
 
 def _probe(results: str, *names: tuple[Any, ...], data: bool = False) -> bytes:
@@ -70,11 +70,11 @@ PROBES: Final[Mapping[str, bytes]] = {
     "simd": _probe("i", ("v128.const", 1), ("i8x16.bitmask",)),
     "tail-call": _probe("", ("return_call", 1)),
 }
-"""Feature → a module that uses it, and whose `f` then ends."""
+"""Maps a feature to a module whose function `f` returns only if the feature is supported."""
 
 
 class Pywasm:
-    """The engine; what differs between releases is in the kind of program."""
+    """The pywasm engine. The `_Program` subclasses handle the differences between releases."""
 
     name = "pywasm"
     validates = False
@@ -97,14 +97,14 @@ class Pywasm:
     def _works(self, data: bytes) -> bool:
         try:
             return bool(self._program(self, data).call("f", ()).kind == "values")
-        except Exception:  # whatever a release does with what it does not know
+        except Exception:  # a release may raise anything for an unknown feature
             return False
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
-        """Whether it decodes the bytes."""
+        """Return whether pywasm decodes the bytes."""
         try:
             self._decode(data)
-        except Exception:  # no error of it is documented
+        except Exception:  # pywasm documents no errors
             return {"decode": False}
         return {"decode": True}
 
@@ -116,17 +116,17 @@ class Pywasm:
         return part.Module.from_reader(stream)
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """It has none to switch on."""
+        """Return `verdicts`, because pywasm has no proposals to enable."""
         return self.verdicts(data)
 
     def imported(self, data: bytes) -> None:
-        """It has no loader for `import`."""
+        """Return None, because pywasm has no loader for `import`."""
 
     def start(self, data: bytes, budget: Budget) -> Any:
-        """See `engine.Engine`; budgets are not known to it."""
+        """Instantiate a module (see `engine.Engine`). pywasm does not support budgets."""
         try:
             module = self._decode(data)
-        except Exception as error:  # no error of it is documented
+        except Exception as error:  # pywasm documents no errors
             raise Refused(type(error).__name__) from error
         del budget
         made: list[Any] = []
@@ -135,20 +135,20 @@ class Pywasm:
 
 
 def ended(run: Callable[[], Any]) -> Outcome:
-    """How a run ended: any exception is a trap of unknown kind."""
+    """Call `run` and return its outcome. Any exception of pywasm is a trap of unknown kind."""
     try:
         run()
     except HostError:
         return Outcome(FAILED)
     except Unlinkable:
         raise
-    except Exception as error:  # no error of pywasm is documented
+    except Exception as error:  # pywasm documents no errors
         return Outcome("trap: ?", error=error)
     return Outcome("values")
 
 
 def given(letter: str, value: Any) -> Any:
-    """The farm's value for pywasm."""
+    """Convert a value from the interpreter's representation to pywasm's."""
     if letter in "iI":
         return as_signed(value, 32 if letter == "i" else 64)
     if letter in "fF":
@@ -157,7 +157,7 @@ def given(letter: str, value: Any) -> Any:
 
 
 def taken(letter: str, value: Any) -> Any:
-    """pywasm's value for the farm."""
+    """Convert a value from pywasm's representation to the interpreter's."""
     if letter in "iI":
         return int(value) & (0xFFFFFFFF if letter == "i" else 0xFFFFFFFFFFFFFFFF)
     if letter == "f":
@@ -168,7 +168,7 @@ def taken(letter: str, value: Any) -> Any:
 
 
 class _Program:
-    """What the programs of all releases share."""
+    """The base class of module instances for all releases."""
 
     def __init__(self, owner: Pywasm, module: Any) -> None:
         self._pywasm = owner.module
@@ -188,7 +188,8 @@ class _Program:
         return given(signature.results, made[0]) if made else None
 
     def _imports(self) -> dict[str, Any]:
-        """Host functions as old releases take them; some pass their machine or store first."""
+        """Return the host functions for old releases, some of which pass an extra first
+        argument."""
 
         def host(name: str, count: int) -> Callable[..., Any]:
             return lambda *values: self._called(name, values[len(values) - count :])
@@ -208,7 +209,7 @@ class _Program:
 
 
 class _Second(_Program):
-    """From 1.1 on: a runtime, modules in it."""
+    """An instance in release 1.1 and later, where one runtime holds several modules."""
 
     def _start(self, module: Any) -> None:
         for item in module.imps:
@@ -222,7 +223,7 @@ class _Second(_Program):
             }
             self._runtime.imports = {"env": where}
             self._instance = self._runtime.instance(module)
-        else:  # before 1.2.1
+        else:  # releases before 1.2.1
             self._instance = self._runtime.instance(module, self._imports())
 
     def _host(self, name: str, found: Signature) -> tuple[Any, Callable[..., list[Any]]]:
@@ -249,7 +250,7 @@ class _Second(_Program):
         return [_out(found) for found in machine.invocate(address, passed)]
 
     def _in(self, kind: Any, value: Any) -> Any:
-        """Values go in and out by their bits; what is made for floats would lose some of a NaN."""
+        """Create a value from its bits, because the float constructors would change a NaN."""
         letter = _LETTERS[kind.data]
         if letter in "rx":
             content = b"" if value is None else value.to_bytes(4, "little") + b"\1"
@@ -281,13 +282,13 @@ def _out(found: Any) -> Any:
 
 
 class _Old(_Program):
-    """0.4 and 1.x: one runtime for each module; results come back one by one."""
+    """An instance in an old release, which has one runtime per module and single results."""
 
     _runtime: Any
 
 
 class _First(_Old):
-    """1.x."""
+    """An instance in the 1.x API."""
 
     def _start(self, module: Any) -> None:
         for item in module.import_list:
@@ -335,7 +336,7 @@ class _First(_Old):
 
 
 class _Zeroth(_Old):
-    """0.4."""
+    """An instance in the 0.4 API."""
 
     def _start(self, module: Any) -> None:
         for item in module.imports:
@@ -377,5 +378,5 @@ class _Zeroth(_Old):
 
 
 def pywasm() -> Pywasm:
-    """The adapter of the subject."""
+    """Return the pywasm engine."""
     return Pywasm()

@@ -1,4 +1,4 @@
-"""Reads the pieces of a module: numbers, names, types, constants, instructions."""
+"""Reads the parts of a module: numbers, names, types, constants and instructions."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ END: Final = CODES["end"]
 _IF: Final = CODES["if"]
 _ELSE: Final = CODES["else"]
 _KNOWN_TYPES: Final = frozenset({0x63, 0x64, *range(0x68, 0x78)})
-"""First bytes of types of later proposals."""
+"""The first bytes of the types that later proposals define."""
 MAX_LOCALS: Final = 50_000
 MAX_NAME_BYTES: Final = 100_000
 
 
 class Reader:
-    """A cursor over `data[at:end]`. Invalid where the bytes break the format.
+    """A cursor over `data[at:end]`, whose methods raise Invalid for malformed bytes.
 
-    `lenient` names rules that are not enforced; only a planted fault asks for that.
+    `lenient` names a rule to skip. Only injected bugs set it.
     """
 
     __slots__ = ("at", "data", "end", "lenient")
@@ -41,7 +41,7 @@ class Reader:
         self.lenient = lenient
 
     def byte(self) -> int:
-        """The next byte."""
+        """Read one byte."""
         at = self.at
         if at >= self.end:
             raise Invalid("unexpected end")
@@ -49,7 +49,7 @@ class Reader:
         return self.data[at]
 
     def take(self, size: int) -> bytes:
-        """The next `size` bytes."""
+        """Read `size` bytes."""
         at = self.at
         if size > self.end - at:
             raise Invalid("unexpected end")
@@ -57,7 +57,7 @@ class Reader:
         return self.data[at : at + size]
 
     def u32(self) -> int:
-        """An unsigned number of 32 bits."""
+        """Read an unsigned 32-bit LEB128 number."""
         at = self.at
         if at < self.end:
             byte = self.data[at]
@@ -81,7 +81,7 @@ class Reader:
         return value & ((1 << bits) - 1)
 
     def signed(self, bits: int) -> int:
-        """A signed number of `bits` bits."""
+        """Read a signed LEB128 number of `bits` bits."""
         value = shift = 0
         while True:
             byte = self.byte()
@@ -98,7 +98,7 @@ class Reader:
         return value
 
     def name(self) -> str:
-        """A name in UTF-8."""
+        """Read a UTF-8 name."""
         size = self.u32()
         if size > MAX_NAME_BYTES:
             raise Unsupported("long name")
@@ -108,7 +108,7 @@ class Reader:
             raise Invalid("malformed UTF-8 encoding") from None
 
     def value_type(self) -> str:
-        """A value type."""
+        """Read a value type."""
         byte = self.byte()
         letter = TYPE_OF_BYTE.get(byte)
         if letter is None:
@@ -118,7 +118,7 @@ class Reader:
         return letter
 
     def value_types(self) -> str:
-        """A vector of value types."""
+        """Read a vector of value types."""
         count = self.u32()
         if count > self.end - self.at:
             raise Invalid("unexpected end")
@@ -127,14 +127,14 @@ class Reader:
         return "".join([self.value_type() for _ in range(count)])
 
     def reference_type(self) -> str:
-        """A type of references."""
+        """Read a reference type."""
         letter = self.value_type()
         if letter not in REFERENCES:
             raise Invalid("malformed reference type")
         return letter
 
     def limits(self) -> Limits:
-        """Sizes with an optional maximum."""
+        """Read a minimum size and an optional maximum."""
         flag = self.byte()
         if flag > 1:
             if flag < 0x10:
@@ -144,13 +144,13 @@ class Reader:
         return Limits(minimum, self.u32() if flag else None)
 
     def table(self) -> Table:
-        """A type of a table."""
+        """Read a table type."""
         if self.at < self.end and self.data[self.at] == 0x40:
             raise Unsupported("table with a first value")
         return Table(self.reference_type(), self.limits())
 
     def global_type(self) -> GlobalType:
-        """A type of a global."""
+        """Read the type of a global."""
         letter = self.value_type()
         flag = self.byte()
         if flag > 1:
@@ -160,7 +160,7 @@ class Reader:
         return GlobalType(letter, bool(flag))
 
     def constant(self) -> Instruction:
-        """A constant expression of one instruction with its `end`."""
+        """Read a constant expression of one instruction and its `end`."""
         found = self.instruction()
         if found[0] == END:
             raise Invalid("type mismatch in a constant expression")
@@ -169,7 +169,7 @@ class Reader:
         return found
 
     def code(self) -> tuple[Instruction, ...]:
-        """Instructions up to the `end` of the body, which is included."""
+        """Read instructions up to and including the body's final `end`."""
         found: list[Instruction] = []
         opened = [False]
         while opened:
@@ -187,7 +187,7 @@ class Reader:
         return tuple(found)
 
     def instruction(self) -> Instruction:
-        """One instruction with its immediates."""
+        """Read one instruction with its immediates."""
         code = self.byte()
         if code in (0xFC, 0xFD):
             number = self.u32()

@@ -1,7 +1,7 @@
-"""The farm's function loader: takes WebAssembly as binary only, checks it, and runs it on a budget.
+"""The reference function loader, which validates binary modules and runs them within a budget.
 
-A module is accepted when it is at most 10 MB, starts with the binary magic, is valid, and imports
-nothing but the functions that the host offers.
+It accepts a module that has at most 10 MiB, starts with the magic bytes, is valid, and imports only
+host functions.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ MISSING: Final = Outcome("error: missing export")
 
 
 class Rejected(Refused):
-    """A deployment was rejected with the status of an HTTP answer."""
+    """The loader rejected a deployment, with an HTTP status."""
 
     def __init__(self, status: int, reason: str) -> None:
         super().__init__(f"{status}: {reason}")
@@ -54,14 +54,14 @@ class Rejected(Refused):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Deployed:
-    """A function that can be invoked."""
+    """A deployed module that can be invoked."""
 
     wasm_hash: str
     checked: Checked
 
 
 class Loader:
-    """The loader as an engine; it also rejects what its validator makes no statement about."""
+    """The loader as an `Engine`. It also rejects modules on which the validator has no verdict."""
 
     name = "reference"
     validates = True
@@ -78,11 +78,11 @@ class Loader:
         self._fault = next((name for name in _FAULTS if faults.on(name)), "")
 
     def limited(self, limit_bytes: int) -> Loader:
-        """The same loader with another limit of size."""
+        """Return a loader with a different size limit."""
         return Loader(limit_bytes)
 
     def deploy(self, data: bytes) -> Deployed:
-        """The function in `data`, or Rejected."""
+        """Validate and deploy the module in `data`, or raise Rejected."""
         if len(data) > self.limit_bytes + (self._fault == "size-limit"):
             raise Rejected(413, "binary too large")
         if data[:4] != MAGIC:
@@ -113,7 +113,7 @@ class Loader:
                 raise Rejected(400, "imports a function by another type")
 
     def invoke(self, deployed: Deployed, budget: Budget = Budget()) -> Outcome:  # noqa: B008
-        """What calling the handler gave."""
+        """Call the module's handler with zero values as arguments, and return the outcome."""
         program = self._start(deployed.checked, budget)
         if isinstance(program, Outcome):
             return program
@@ -126,7 +126,7 @@ class Loader:
         return Outcome("values") if self._fault == "missing-export" else MISSING
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
-        """Whether it deploys."""
+        """Return whether the module can be deployed."""
         try:
             self.deploy(data)
         except Rejected:
@@ -134,11 +134,11 @@ class Loader:
         return {"deploy": True}
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """It has no proposals."""
+        """Return `verdicts`, because the loader has no proposals to enable."""
         return self.verdicts(data)
 
     def imported(self, data: bytes) -> None:
-        """It has no loader for `import`."""
+        """Return None, because the loader does not support `import`."""
 
     def start(self, data: bytes, budget: Budget) -> _Program | Outcome:
         """See `engine.Engine`."""
@@ -155,11 +155,11 @@ class Loader:
         return _Program(made[0], self._fault) if made else outcome
 
     def stop(self) -> None:
-        """It has no epochs."""
+        """Do nothing, because the loader has no epochs."""
 
 
 def _reserve(data: bytes) -> None:
-    """The planted fault of a loader that believes sizes."""
+    """Allocate the size that a section claims, for the injected bug `section-allocation`."""
     end = 8 + sum(len(content) + 2 for _, content in sections(data))
     if len(data) > end:
         size = shift = 0
@@ -176,7 +176,7 @@ def _hash(data: bytes) -> str:
 
 
 def _stopped(run: Any) -> Outcome:
-    """How a run ended; where the interpreter makes no statement, the budget ended it."""
+    """Call `run` and return its outcome. An undetermined result counts as a stop by the budget."""
     try:
         return Instance.outcome(run)
     except OverLimit:
@@ -186,7 +186,7 @@ def _stopped(run: Any) -> Outcome:
 
 
 class _Program:
-    """An instance of the interpreter."""
+    """An interpreter instance as a `Program`."""
 
     unnamed = False
 
@@ -202,7 +202,7 @@ class _Program:
 
     @property
     def calls(self) -> list[tuple[Any, ...]]:
-        """Calls of host functions, in order."""
+        """The calls of host functions, in order."""
         return self._instance.calls
 
     def call(self, name: str, arguments: Sequence[Any]) -> Outcome:

@@ -1,4 +1,4 @@
-"""Makes bodies of functions: statements, which change locals, memory, tables and the way on."""
+"""Generates function bodies from statements that change locals, memory, tables and control flow."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ _STORES: Final = tuple(
 
 
 class Maker(Expressions):
-    """Makes the body of one function."""
+    """A generator for the body of one function."""
 
     def body(self) -> Code:
-        """Statements, then the results, then `end`."""
+        """Generate statements, followed by the results and `end`."""
         code: Code = []
         self.labels.append(self.signature.results)
         for _ in range(self.draw.integer(0, 4)):
@@ -31,7 +31,7 @@ class Maker(Expressions):
         return [*code, *self.parting(), (END,)]
 
     def statement(self, depth: int) -> Code:
-        """Code that leaves nothing, of any kind that the module allows."""
+        """Generate any statement that the module allows. It leaves the stack unchanged."""
         self.left -= 1
         if depth <= 0 or self.left <= 0:
             return []
@@ -39,7 +39,7 @@ class Maker(Expressions):
         return kind(self, depth) or _set(self, depth)
 
     def called(self) -> Code:
-        """A call of a function of the host, its results dropped; or nothing."""
+        """Sometimes generate a call of a host function whose results are dropped."""
         if not self.plan.imported or not self.draw.chance(0.6):
             return []
         at = self.draw.integer(0, self.plan.imported - 1)
@@ -47,7 +47,7 @@ class Maker(Expressions):
         return [*self.passed(at, 2), (CALL, at), *([(DROP,)] * len(results))]
 
     def parting(self) -> Code:
-        """A tail call at the end of a body, in place of the results that are there; or nothing."""
+        """Sometimes generate a final tail call that replaces the results on the stack."""
         if not self.plan.features.tail_call or not self.draw.chance(0.5):
             return []
         same = self.callees(self.signature.results)
@@ -139,7 +139,7 @@ def _call(maker: Maker, depth: int) -> Code:
 
 
 def _leave(maker: Maker, depth: int) -> Code:
-    """A conditional return, tail call or `unreachable`."""
+    """Generate a conditional return, tail call or `unreachable`."""
     draw, plan = maker.draw, maker.plan
     code: Code = [*maker.value("i", depth - 1), (IF, "")]
     maker.labels.append("")
@@ -159,7 +159,7 @@ def _leave(maker: Maker, depth: int) -> Code:
 
 
 def _bulk(maker: Maker, depth: int) -> Code:
-    """Memory in bulk: fill, copy, init, and data.drop."""
+    """Generate `memory.fill`, `memory.copy`, `memory.init` or `data.drop`."""
     draw, plan = maker.draw, maker.plan
     if not plan.memory or not plan.features.references:
         return []
@@ -176,7 +176,7 @@ def _bulk(maker: Maker, depth: int) -> Code:
 
 
 def _tables(maker: Maker, depth: int) -> Code:
-    """Tables: set, fill, copy, init, grow, and elem.drop."""
+    """Generate `table.set`, `fill`, `copy`, `init` or `grow`, or `elem.drop`."""
     draw, plan = maker.draw, maker.plan
     if not plan.tables or not plan.features.references:
         return []
@@ -204,7 +204,7 @@ def _tables(maker: Maker, depth: int) -> Code:
     return [*place, *value, (CODES["table.set"], at)]
 
 
-def _nop(maker: Maker, depth: int) -> Code:  # noqa: ARG001 - same shape as the others
+def _nop(maker: Maker, depth: int) -> Code:  # noqa: ARG001 - all generators share this signature
     return [(0x01,)]
 
 

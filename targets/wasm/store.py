@@ -1,4 +1,4 @@
-"""What a running module holds: functions, memories, tables, globals."""
+"""The runtime state of a module instance: functions, memories, tables and globals."""
 
 from __future__ import annotations
 
@@ -10,23 +10,23 @@ from fuzzfarm.targets.wasm.module import MAX_PAGES, PAGE_BYTES, Limits, Signatur
 from fuzzfarm.targets.wasm.numeric import Trap, Undetermined
 
 PAGES_SURE: Final = 16
-"""Memory of up to so many pages is there in every engine."""
+"""The number of memory pages that every engine can provide."""
 ELEMENTS_SURE: Final = 10_000
 GROWN_SURE: Final = 1024
-"""A table that grows has up to so many elements in every engine.
+"""The number of elements to which every engine can grow a table.
 
-Specification, execution of `table.grow`: it may fail for want of resources, and then gives -1.
-pywasm lets no table grow beyond 1024 elements, nor by 0 where one has more from its start.
+The specification allows `table.grow` to fail with -1 for lack of resources. pywasm grows no table
+beyond 1024 elements, and even fails to grow a larger table by 0.
 """
 
 
 class OverLimit(Exception):
-    """A module asks for more at its start than the budget has."""
+    """A module's initial memory or table exceeds the budget."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Function:
-    """A function of the module, prepared, or of the host (then with its name)."""
+    """A prepared function of the module, or a host function whose name is in `host`."""
 
     signature: Signature
     locals: str
@@ -43,7 +43,7 @@ class GlobalCell:
 
 
 class Memory:
-    """Bytes in pages."""
+    """A linear memory."""
 
     __slots__ = ("content", "limit", "maximum")
 
@@ -57,7 +57,8 @@ class Memory:
         self.maximum = MAX_PAGES if limits.maximum is None else limits.maximum
 
     def grow(self, pages: int) -> int:
-        """Pages there were, or -1 when the module itself or the budget forbids it."""
+        """Grow and return the previous page count, or -1 if the maximum or the budget is
+        exceeded."""
         before = len(self.content) // PAGE_BYTES
         if before + pages > min(self.maximum, self.limit):
             return 0xFFFFFFFF
@@ -74,7 +75,7 @@ class Memory:
 
 
 class References:
-    """A table."""
+    """A table of references."""
 
     __slots__ = ("items", "limit", "maximum", "type")
 
@@ -89,7 +90,7 @@ class References:
         self.maximum = 2**32 - 1 if table.limits.maximum is None else table.limits.maximum
 
     def grow(self, value: Any, count: int) -> int:
-        """Elements there were, or -1 when the module itself or the budget forbids it."""
+        """Grow and return the previous size, or -1 if the maximum or the budget is exceeded."""
         before = len(self.items)
         if before + count > min(self.maximum, self.limit):
             return 0xFFFFFFFF
@@ -99,7 +100,7 @@ class References:
         return before
 
     def get(self, at: int) -> Any:
-        """One element, or a trap."""
+        """Return one element, or trap if the index is out of bounds."""
         if at >= len(self.items):
             raise Trap("table bounds")
         return self.items[at]

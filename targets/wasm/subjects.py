@@ -1,4 +1,4 @@
-"""Adapters: every implementation behind `engine.Engine`, imported only when asked for."""
+"""The adapters, which return each subject as an `engine.Engine`."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from fuzzfarm.targets.wasm.wasmtime_engine import Wasmtime
 
 
 def reference() -> Loader:
-    """The farm's own loader, validator and interpreter."""
+    """Return the reference loader with its validator and interpreter."""
     return Loader()
 
 
 def wasmtime() -> Wasmtime:
-    """wasmtime with its default compiler."""
+    """Return wasmtime with its default compiler."""
     return Wasmtime()
 
 
 def pywasm() -> Pywasm:
-    """The interpreter in Python."""
+    """Return pywasm, an interpreter written in Python."""
     return Pywasm()

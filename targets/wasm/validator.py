@@ -1,7 +1,8 @@
-"""Says of a module whether it is valid, and resolves its branches for the interpreter.
+"""Validates a module and resolves its branches for the interpreter.
 
-`validate` follows the specification's appendix: types of operands, nesting, indices, constants.
-Where engines differ by proposals or by limits of their own it raises Unsupported: no statement.
+`validate` follows the specification's appendix for operand types, nesting, indexes and constants.
+It raises Unsupported, which means no verdict, where engines differ because of proposals or their
+own limits.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _EXTENDED: Final = frozenset(
     CODES[f"{type_}.{name}"] for type_ in ("i32", "i64") for name in ("add", "sub", "mul")
 )
 MAX_TABLE_ELEMENTS: Final = 10_000_000
-"""Above this engines refuse a table by limits of their own."""
+"""Engines may reject a larger table because of their own limits."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -53,7 +54,10 @@ class Checked:
 
 
 def validate(module: Module) -> Checked:
-    """Invalid when a rule is broken, Unsupported where no statement is made."""
+    """Validate a module.
+
+    Raise Invalid if it breaks a rule, or Unsupported if there is no verdict.
+    """
     types = module.types
     for index in module.function_types():
         if index >= len(types):

@@ -1,7 +1,7 @@
-"""What vector instructions compute, lane by lane. A vector is an unsigned number of 128 bits.
+"""The semantics of the vector instructions. A vector is an unsigned 128-bit number.
 
-A lane that holds a NaN made by arithmetic makes the whole vector one whose bits engines may choose;
-that is Undetermined at once.
+If arithmetic produces a NaN in a lane, engines may choose its bits, so Undetermined is raised
+immediately.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ _ALL: Final = (1 << 128) - 1
 
 
 def split(vector: Vector, bits: int) -> list[int]:
-    """Lanes of `bits` bits, lowest first."""
+    """Split a vector into lanes of `bits` bits, lowest first."""
     mask = (1 << bits) - 1
     return [vector >> at & mask for at in range(0, 128, bits)]
 
 
 def join(lanes: list[int], bits: int) -> Vector:
-    """The vector of these lanes, each cut to its width; Undetermined for an engine's own NaN."""
+    """Join lanes into a vector, truncating each. Raise Undetermined for an `AnyNan`."""
     vector = 0
     mask = (1 << bits) - 1
     for at, lane in enumerate(lanes):
@@ -69,7 +69,7 @@ _PLAIN: Final[dict[str, Callable[[int, int], int]]] = {
 
 
 def _integer(bits: int, what: str) -> Callable[..., int] | None:
-    """Instructions of two vectors of whole numbers, from the words of their names."""
+    """Return the function of a binary integer instruction by its name, or None."""
     words = what.split("_")
     signed = words[-1] == "s"
     test = _TESTS.get(words[0])
@@ -127,7 +127,7 @@ def _swizzle(a: int, b: int) -> int:
 
 
 def _widening(bits: int, what: str) -> Callable[..., int] | None:
-    """Instructions between lanes of different widths."""
+    """Return the function of an instruction that changes the lane width, or None."""
     words = what.split("_")
     half = bits // 2
     signed = words[-1] == "s"
@@ -256,17 +256,17 @@ def _functions() -> dict[int, Callable[..., int]]:
 
 
 VECTOR: Final = _functions()
-"""Opcode → function of its operands, for vector instructions without immediates."""
+"""Maps the opcode of a vector instruction without immediates to the function of its operands."""
 
 
 def shuffle(a: int, b: int, picks: bytes) -> int:
-    """Bytes picked from two vectors."""
+    """Return a vector of the bytes that `picks` selects from two vectors."""
     both = split(a, 8) + split(b, 8)
     return join([both[pick] for pick in picks], 8)
 
 
 def extract(name: str, vector: int, lane: int) -> int:
-    """One lane, widened as the instruction says."""
+    """Return one lane, extended as the instruction specifies."""
     shape, _, what = name.partition(".")
     bits = 128 // LANES[shape]
     value = split(vector, bits)[lane]
@@ -274,7 +274,7 @@ def extract(name: str, vector: int, lane: int) -> int:
 
 
 def replace(name: str, vector: int, value: int, lane: int) -> int:
-    """The vector with one lane changed."""
+    """Return the vector with one lane replaced."""
     bits = 128 // LANES[name.partition(".")[0]]
     lanes = split(vector, bits)
     lanes[lane] = value
@@ -282,7 +282,7 @@ def replace(name: str, vector: int, value: int, lane: int) -> int:
 
 
 def load(name: str, content: bytes) -> int:
-    """The vector that a load makes of the bytes read."""
+    """Convert the bytes that a load instruction read to a vector."""
     what = name.partition(".")[2]
     if what == "load" or what.endswith("_zero"):
         return int.from_bytes(content, "little")

@@ -1,6 +1,7 @@
-"""wasmtime behind the farm's small interface, from 0.29 on.
+"""The adapter for wasmtime 0.29 and later.
 
-Proposals beyond what the validator knows are switched off, so that both speak of the same language.
+Proposals that the reference validator does not know are disabled, so that both accept the same
+language.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ _TAIL_PROBE: Final = HEADER + b"\1\4\1\x60\0\0\3\2\1\0\x0a\6\1\4\0\x12\0\x0b"
 
 
 class Wasmtime:
-    """The engine; `compiler` is a strategy's name, empty for the default one."""
+    """The wasmtime engine. `compiler` names a compilation strategy, or is empty for the default."""
 
     name = "wasmtime"
     validates = True
@@ -90,8 +91,11 @@ class Wasmtime:
 
     @functools.cached_property
     def features(self) -> frozenset[str]:
-        """See `engine.Engine`. Probed at the first input, not before: compiling starts threads
-        where a release cannot do without, and a worker that forks after that has none of them."""
+        """The supported features, which are probed at the first input.
+
+        Probing earlier would be unsafe. Compiling starts threads in some releases, and a worker
+        that forks afterwards loses them.
+        """
         found = {"multi-value", "reference-types", "bulk-memory", "sign-extension", "saturating"}
         for feature, probe in (("simd", _SIMD_PROBE), ("tail-call", _TAIL_PROBE)):
             if self._accepted(lambda data: self.module.Module(self.engine, data), probe):
@@ -99,7 +103,10 @@ class Wasmtime:
         return frozenset(found)
 
     def signature(self, engine: Any, found: Signature) -> Any:
-        """The engine's own type of a function; one used with two engines aborts the process."""
+        """Return a function type for one engine.
+
+        Sharing a type between engines aborts the process.
+        """
         key = id(engine), found
         if key not in self._signatures:
             self._signatures[key] = self.module.FuncType(
@@ -111,7 +118,7 @@ class Wasmtime:
         return getattr(self.module.ValType, TYPE_NAMES[letter])()
 
     def _set(self, config: Any, name: str, *, on: bool) -> bool:
-        """Whether the release knows the option, and its build of the engine has it."""
+        """Set an option, and return whether this release and its build support it."""
         if not hasattr(type(config), name):
             return False
         try:
@@ -140,14 +147,14 @@ class Wasmtime:
 
     @functools.cached_property
     def wide_engine(self) -> Any:
-        """An engine with the proposals that a release knows."""
+        """An engine with the proposals enabled that this release supports."""
         config = self._config("")
         for name in _PROPOSED:
             self._set(config, name, on=True)
         return self.module.Engine(config)
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
-        """Validation alone, compilation, and loading what compilation wrote."""
+        """Return the verdicts of validation, compilation and deserializing the compiled module."""
         return self._verdicts(self.engine, data)
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
@@ -160,7 +167,7 @@ class Wasmtime:
         return found
 
     def _instantiate(self, module: Any) -> None:
-        """An instance, or the documented error."""
+        """Instantiate the module, ignoring documented errors."""
         try:
             self.module.Instance(self.module.Store(self.wide_engine), module, [])
         except (self.error, self.module.Trap) as error:
@@ -171,7 +178,7 @@ class Wasmtime:
             "validate": self._accepted(lambda data: self.module.Module.validate(engine, data), data)
         }
         if data[:4] != MAGIC:
-            return found  # compilation takes the text format, too: documented
+            return found  # compilation is documented to accept the text format, too
         try:
             module = self.module.Module(engine, data)
         except self.error:
@@ -199,7 +206,7 @@ class Wasmtime:
         return program.failed or program
 
     def imported(self, data: bytes) -> _Program | None:
-        """See `engine.Engine`; from 39 on the package has no loader."""
+        """Load a module through `import`. Release 39 and later have no such loader."""
         try:
             namespace = imported(data)
         except (self.error, self.module.Trap, ImportError):
@@ -207,7 +214,7 @@ class Wasmtime:
         return _Imported(self, self.module.Module(self.engine, data), namespace)
 
     def stop(self) -> None:
-        """Let the moment end that a budget with `epoch` allows."""
+        """Advance the epoch, which interrupts programs whose budget has `epoch` set."""
         self.timed_engine.increment_epoch()
 
 
@@ -241,7 +248,7 @@ class _Program(HostSide):
             self._types = _function_types(owner, module)
 
     def _fuel(self, fuel: int) -> None:
-        """Old releases add fuel to what there is: none."""
+        """Set the store's fuel. Old releases can only add fuel, starting from zero."""
         store = self._store
         if hasattr(store, "set_fuel"):
             store.set_fuel(fuel)
@@ -271,7 +278,8 @@ class _Program(HostSide):
         if letters != (wanted.params, wanted.results):
             raise Unlinkable(f"{key} with another type")
 
-        calls = self.calls  # not `self`: the store keeps the function, and would never be freed
+        # Capturing `self` would create a cycle through the store that is never freed.
+        calls = self.calls
         store, stops = weakref.ref(self._store), self._stops
 
         def called(*values: Any) -> Any:
@@ -307,8 +315,8 @@ class _Program(HostSide):
         try:
             value = run()
         except (HostError, HostStop, self._wasmtime.Trap, self._owner.error) as error:
-            # Frames of wasmtime's package hold the error, which holds them: the store, and the
-            # 4 GiB of addresses that its memory has, would wait for the garbage collector.
+            # The error and wasmtime's frames form a cycle. It would keep the store, with 4 GiB of
+            # address space per memory, alive until the next garbage collection.
             error.__traceback__ = None
             if isinstance(error, HostError | HostStop):
                 return Outcome(FAILED)
@@ -344,7 +352,7 @@ class _Program(HostSide):
 
 
 class _Imported(_Program):
-    """A module that Python's `import` has made: functions that need no store."""
+    """A module loaded by Python's `import`, whose functions take no store argument."""
 
     def __init__(self, owner: Wasmtime, module: Any, namespace: Mapping[str, Any]) -> None:
         self._owner = owner
@@ -369,7 +377,7 @@ _STACK: Final = ("stack exhausted", "stack overflow")
 
 
 def _kind(trap: Any) -> str:
-    """The trap's kind by its code; by its text where a release gives none, or does not know it."""
+    """Return the kind of a trap from its code, or from its message if the code is unavailable."""
     try:
         code = trap.trap_code
     except ValueError:

@@ -1,4 +1,4 @@
-"""What a host does to exports by wasmtime's own objects, and what it is answered."""
+"""The host actions on an instance's exports, performed through wasmtime's API."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ LETTERS = {
     "i32": "i", "i64": "I", "f32": "f", "f64": "F", "v128": "V", "funcref": "r", "externref": "x",
     "anyref": "x",
 }  # fmt: skip
-"""wasmtime's Python calls externref anyref."""
+"""Maps wasmtime's type names to type letters. Its Python API calls externref `anyref`."""
 
 
 def letter_of(kind: Any) -> str:
-    """The farm's letter for a type."""
+    """Return the type letter for a wasmtime value type."""
     return LETTERS[str(kind)]
 
 
 def from_farm(letter: str, value: Any) -> Any:
-    """A plain value for the package: integers signed, floats as numbers."""
+    """Convert a value for wasmtime, which takes signed integers and Python floats."""
     if letter in "iI":
         return as_signed(value, 32 if letter == "i" else 64)
     if letter in "fF":
@@ -38,7 +38,7 @@ def from_farm(letter: str, value: Any) -> Any:
 
 
 def to_farm(letter: str, value: Any) -> Any:
-    """A plain value for the farm: integers unsigned, floats as bits."""
+    """Convert a value from wasmtime to unsigned integers and float bits."""
     if letter == "i":
         return value & 0xFFFFFFFF
     if letter == "I":
@@ -50,24 +50,24 @@ def to_farm(letter: str, value: Any) -> Any:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Held:
-    """What an externref refers to: an object of its own, as old releases take no number."""
+    """The object that an externref refers to. Old releases do not accept a plain number."""
 
     number: int
 
 
 def object_of(letter: str, value: Any) -> Any:
-    """A value for the package."""
+    """Convert a value for wasmtime, and wrap an externref in `Held`."""
     return Held(value) if letter == "x" and value is not None else from_farm(letter, value)
 
 
 def unboxed(letter: str, value: Any) -> Any:
-    """A plain value; several results come in boxes of wasmtime's, in old releases."""
+    """Convert a result from wasmtime. Old releases wrap multiple results in `Val` objects."""
     found = value.value if hasattr(value, "as_f32") else value
     return found.number if isinstance(found, Held) else to_farm(letter, found)
 
 
 def described(package: Any, items: Any, names: Collection[str]) -> list[tuple[Any, ...]]:
-    """As `exports.described`, of what the package says of the exports of a module."""
+    """Describe the exports that wasmtime reports, in the format of `exports.described`."""
     found: list[tuple[Any, ...]] = []
     for item in items:
         if item.name not in names:
@@ -87,9 +87,10 @@ def described(package: Any, items: Any, names: Collection[str]) -> list[tuple[An
 
 
 def escaped(found: sys.UnraisableHookArgs) -> None:
-    """An error left a callback for native code, which goes on with a result that nobody made.
+    """Abort the process if `HostStop` escaped from a callback into native code.
 
-    What happens then depends on what is in memory, so the process ends here, where it is seen why.
+    The native code would continue with an uninitialized result and behave unpredictably. Aborting
+    here makes the cause visible.
     """
     if isinstance(found.exc_value, HostStop):
         os.abort()
@@ -97,7 +98,7 @@ def escaped(found: sys.UnraisableHookArgs) -> None:
 
 
 def imported(data: bytes) -> dict[str, Any]:
-    """Names of a module that Python's `import` finds as a file, by the package's own loader."""
+    """Import a module from a temporary file through wasmtime's loader, and return its namespace."""
     name = f"farm_{zlib.crc32(data):08x}"
     importlib.import_module("wasmtime.loader")
     with tempfile.TemporaryDirectory() as folder:
@@ -111,9 +112,9 @@ def imported(data: bytes) -> dict[str, Any]:
 
 
 class HostSide:
-    """The methods of `exports.Exports`, for an instance of wasmtime.
+    """The methods of `exports.Exports` for a wasmtime instance.
 
-    Values are passed as plain Python objects and expected so, which is what the package documents.
+    Values are passed and expected as plain Python objects, as the package documents.
     """
 
     _exports: Any
@@ -121,11 +122,14 @@ class HostSide:
     _wasmtime: Any
 
     def _answer(self, run: Callable[[], Any], letter: str = "") -> Outcome:
-        """What `run` gave; WasmtimeError and IndexError are the documented refusals."""
+        """Call `run` and return its outcome.
+
+        WasmtimeError and IndexError are documented rejections.
+        """
         try:
             value = run()
         except (self._wasmtime.WasmtimeError, IndexError) as error:
-            error.__traceback__ = None  # its frames hold the store
+            error.__traceback__ = None  # the traceback's frames would keep the store alive
             return REFUSED
         if value is None and not letter:
             return DONE
@@ -142,48 +146,48 @@ class HostSide:
         return self._exports[value.name] if isinstance(value, Named) else from_farm(letter, value)
 
     def read(self, name: str, start: int | None, stop: int | None) -> Outcome:
-        """Bytes as of a slice."""
+        """Read memory with the semantics of a Python slice."""
         memory = self._exports[name]
         if not hasattr(memory, "read"):
             return UNKNOWN
         return self._answer(lambda: bytes(memory.read(self._store, start, stop)))
 
     def write(self, name: str, content: bytes, start: int) -> Outcome:
-        """How many bytes were written, or refused."""
+        """Write to memory and return the number of bytes written, or a rejection."""
         memory = self._exports[name]
         if not hasattr(memory, "write"):
             return UNKNOWN
         return self._answer(lambda: memory.write(self._store, content, start))
 
     def grow(self, name: str, by: int) -> Outcome:
-        """Pages of memory that there were, or refused."""
+        """Grow a memory and return its previous page count, or a rejection."""
         return self._answer(lambda: self._exports[name].grow(self._store, by), "i")
 
     def fill(self, name: str, by: int, value: Any) -> Outcome:
-        """Elements of a table that there were, or refused."""
+        """Grow a table and return its previous size, or a rejection."""
         table = self._exports[name]
         passed = self._passed(self._element(table), value)
         return self._answer(lambda: table.grow(self._store, by, passed), "i")
 
     def get(self, name: str) -> Outcome:
-        """A global."""
+        """Read a global."""
         found = self._exports[name]
         letter = letter_of(found.type(self._store).content)
         return self._answer(lambda: found.value(self._store), letter)
 
     def set(self, name: str, value: Any) -> Outcome:
-        """Change a global."""
+        """Write a global."""
         found = self._exports[name]
         passed = self._passed(letter_of(found.type(self._store).content), value)
         return self._answer(lambda: found.set_value(self._store, passed))
 
     def element(self, name: str, at: int) -> Outcome:
-        """An element of a table."""
+        """Read a table element."""
         table = self._exports[name]
         return self._answer(lambda: table.get(self._store, at), self._element(table))
 
     def put(self, name: str, at: int, value: Any) -> Outcome:
-        """Change an element of a table."""
+        """Write a table element."""
         table = self._exports[name]
         passed = self._passed(self._element(table), value)
         return self._answer(lambda: table.set(self._store, at, passed))

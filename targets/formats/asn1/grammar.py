@@ -1,4 +1,4 @@
-"""Makes and takes apart ASN.1 in BER, CER and DER: all universal types, all length forms."""
+"""Generates and tokenizes ASN.1 in BER, CER and DER, with all universal types and length forms."""
 
 from __future__ import annotations
 
@@ -208,7 +208,7 @@ def _sequence(draw: Draw, depth: int) -> bytes:
 
 
 def _string(draw: Draw, depth: int) -> bytes:
-    """A string in pieces, which BER allows."""
+    """Generate a constructed string, which BER allows to consist of several segments."""
     number = draw.choice((3, 4, 12, 19, 22, 26, 30, 24))
     inner = number if draw.chance(0.5) and number != 3 else (3 if number == 3 else 4)
     pieces = [
@@ -233,12 +233,12 @@ _MAKERS: Final[tuple[Callable[[Draw, int], bytes], ...]] = (
 
 
 def element(draw: Draw, depth: int = 0) -> bytes:
-    """An element; containers hold less the deeper they are."""
+    """Generate an element. At `MAX_DEPTH`, only primitive elements are generated."""
     return draw.choice(_MAKERS)(draw, depth) if depth < MAX_DEPTH else _primitive(draw, depth)
 
 
 def document(draw: Draw) -> bytes:
-    """One element, seldom several."""
+    """Generate one element, occasionally followed by extra bytes."""
     made = element(draw)
     if draw.chance(0.05):
         made += draw.choice((b"\0\0", b"\5\0", b"\0", b"\xff"))
@@ -246,7 +246,7 @@ def document(draw: Draw) -> bytes:
 
 
 def piece(draw: Draw) -> bytes:
-    """A small element, or a head without what it announces."""
+    """Generate a small element, or a header without its content."""
     if draw.chance(0.2):
         heads = (
             b"\x30\x80",
@@ -261,7 +261,7 @@ def piece(draw: Draw) -> bytes:
 
 
 def _head(data: bytes, at: int) -> tuple[int, int, bool]:
-    """The position behind the head, the length of the content, whether it is constructed."""
+    """Return the offset after the header, the content length and whether it is constructed."""
     first = data[at]
     at += 1
     if first & 31 == 31:
@@ -278,7 +278,7 @@ def _head(data: bytes, at: int) -> tuple[int, int, bool]:
 
 
 def tokens(data: bytes) -> Tokens:
-    """Heads of what is constructed, and primitive elements; they join to `data`."""
+    """Split `data` into headers of constructed elements and whole primitive elements."""
     pieces: Tokens = []
     at = 0
     while at < len(data):
@@ -291,7 +291,7 @@ def tokens(data: bytes) -> Tokens:
 
 
 def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """The content of the last primitive element, and that element with another content."""
+    """Return the content of the last primitive element and a function that frames new content."""
     for piece_ in reversed(tokens(data)):
         end, length, constructed = _head(piece_, 0)
         if not constructed and 0 < length <= len(piece_) - end and piece_[0] & 31 != 31:
@@ -300,7 +300,7 @@ def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
 
 
 def unit(pieces: Tokens, at: int) -> int:
-    """Index behind the element that starts at a token."""
+    """Return the index of the first token after the element that starts at token `at`."""
     end, length, constructed = _head(pieces[at], 0)
     if not constructed:
         return at + 1

@@ -9,12 +9,12 @@ from fuzzfarm.targets.formats.implementation import Silent
 
 
 class Asn1Error(ValueError):
-    """Not what X.690 allows. The text is one of few, with no input in it."""
+    """The input violates X.690. The message is a fixed text that contains no input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Element:
-    """One element: class, number, and content, which is bytes or elements."""
+    """An ASN.1 element. Its content is a decoded scalar, bytes or a tuple of elements."""
 
     tag_class: int
     number: int
@@ -36,9 +36,10 @@ MAX_LENGTH_BYTES: Final = 126
 
 
 def _tag(data: bytes, at: int) -> tuple[int, bool, int, int]:
-    """Class, whether constructed, number, and the position behind.
+    """Read a tag and return its class, constructed flag, number and end offset.
 
-    X.690 section 8.1.2.2: a number up to 30 has one octet only; 8.1.2.4.2: no leading zeros.
+    By X.690 section 8.1.2.2, a number up to 30 takes one octet. Section 8.1.2.4.2 forbids leading
+    zeros.
     """
     if at >= len(data):
         raise Asn1Error("it ends early")
@@ -62,7 +63,7 @@ def _tag(data: bytes, at: int) -> tuple[int, bool, int, int]:
 
 
 def _length(data: bytes, at: int) -> tuple[int, int]:
-    """The length, -1 for an indefinite one, and the position behind."""
+    """Read a length and return it (-1 if it is indefinite) with its end offset."""
     if at >= len(data):
         raise Asn1Error("it ends early")
     first = data[at]
@@ -79,7 +80,7 @@ def _length(data: bytes, at: int) -> tuple[int, int]:
 
 
 def first(data: bytes) -> tuple[Element, int]:
-    """The first element in `data` by BER, and where it ends. Asn1Error."""
+    """Return the first BER element in `data` and its end offset, or raise Asn1Error."""
     at = 0
     stack: list[_Open] = []
     while True:
@@ -158,7 +159,7 @@ def _integer(content: bytes) -> int:
 
 
 def _bits(content: bytes) -> tuple[int, int]:
-    """How many bits, and their value."""
+    """Return the number of bits in a bit string and their value."""
     if not content or content[0] > 7 or (len(content) == 1 and content[0]):
         raise Asn1Error("a wrong number of unused bits")
     return 8 * (len(content) - 1) - content[0], int.from_bytes(content[1:], "big") >> content[0]

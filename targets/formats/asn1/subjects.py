@@ -1,4 +1,4 @@
-"""Adapter: pyasn1, its decoders and encoders of BER, CER and DER."""
+"""The adapter for pyasn1's BER, CER and DER decoders and encoders."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _KNOWN: Final = frozenset(
 
 
 def _strict(data: bytes) -> object:
-    """Well-formed elements of universal types; what else there may be needs a schema."""
+    """Parse `data` with the strict reader. Raise Silent for types that need a schema."""
     try:
         element, _end = first(data)
     except Asn1Error as error:
@@ -67,7 +67,7 @@ LIMITS: Final = Exemption(
 
 
 class _Values:
-    """Values of pyasn1 as flat items."""
+    """Converts pyasn1 values to flat items for comparison."""
 
     def __init__(self, univ: Any) -> None:
         self._univ = univ
@@ -76,7 +76,7 @@ class _Values:
         return flat(value, self._special)
 
     def kept(self, value: object) -> object:
-        """For what is written again: not what was read from a string in pieces."""
+        """Return the items that a round trip must keep. Raise Refused for a segmented string."""
         items = self.normal(value)
         assert isinstance(items, tuple)
         if any(item[0] == "value" and item[1][2] for item in items):
@@ -115,14 +115,14 @@ class _Values:
 
 
 def _reduced(mantissa: int, base: int, exponent: int) -> object:
-    """A real number with the smallest mantissa."""
+    """Return a real number in the form with the smallest mantissa."""
     while mantissa and mantissa % base == 0:
         mantissa, exponent = mantissa // base, exponent + 1
     return (mantissa, base, exponent) if mantissa else 0
 
 
 class _Codec:
-    """One of the encoding rules."""
+    """The decoder and encoder for one set of encoding rules."""
 
     def __init__(self, rules: str, errors: tuple[type[Exception], ...]) -> None:
         self.rules = rules
@@ -148,10 +148,10 @@ class _Codec:
 
 
 def pyasn1() -> Implementation:
-    """BER first; DER, CER and the native codec as modes of their own."""
+    """Return pyasn1's BER codec, with DER, CER and the native codec as variants."""
     errors: tuple[type[Exception], ...] = (
         importlib.import_module("pyasn1.error").PyAsn1Error,
-        # Texts are decoded when they are asked for; that is Python's error.
+        # pyasn1 decodes strings on access, which raises Python's own error.
         UnicodeDecodeError,
     )
     univ, char, useful, tag = (
@@ -163,9 +163,10 @@ def pyasn1() -> Implementation:
     to_python = importlib.import_module("pyasn1.codec.native.encoder").encode
 
     def printed(data: bytes) -> object:
-        """What users do with a value: print it, and turn it into Python's types."""
+        """Decode a value, then print it and convert it to Python types, as users do."""
         value: Any = ber.decode(data)
-        if value is None:  # an empty container since 0.5, which `agree` finds
+        # Pyasn1 0.5 and later return None for an empty container; `agree` reports that.
+        if value is None:
             return value
         try:
             value.prettyPrint()
@@ -203,7 +204,7 @@ def pyasn1() -> Implementation:
 
 
 def _in_any_order(normal: Normal) -> Normal:
-    """CER and DER sort sets."""
+    """Wrap `normal` to ignore the order of values with sets, because CER and DER sort sets."""
 
     def ordered(value: object) -> object:
         items = normal(value)

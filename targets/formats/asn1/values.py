@@ -1,4 +1,4 @@
-"""Values of pyasn1 that its encoders take: every universal type, tagged and nested."""
+"""Generates values for pyasn1's encoders: every universal type, also tagged and nested."""
 
 from __future__ import annotations
 
@@ -41,13 +41,13 @@ TIMES: Final = ("910506234540Z", "20170711000102.3Z", "19851106210627.5Z", "2017
 
 
 class Natives:
-    """Values, made of the modules that are given."""
+    """A generator of values that uses the given pyasn1 modules."""
 
     def __init__(self, univ: Any, char: Any, useful: Any, tag: Any) -> None:
         self._univ, self._char, self._useful, self._tag = univ, char, useful, tag
 
     def value(self, draw: Draw, depth: int = 0) -> Any:
-        """A value; containers hold less the deeper they are."""
+        """Generate a value. Containers appear only up to a fixed depth."""
         made = self._plain(draw, depth)
         if draw.chance(0.15):
             number = draw.choice((0, 1, 30, 31, 127, 128, 16384))

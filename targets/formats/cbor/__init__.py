@@ -1,1 +1,1 @@
-"""CBOR: the farm's strict reference (RFC 8949), and cbor2 in C, in Rust and in Python."""
+"""CBOR: a strict reference implementation of RFC 8949, and cbor2 in C, Rust and Python."""

@@ -1,4 +1,4 @@
-"""Makes and takes apart CBOR: every major type, every length form, every tag in use."""
+"""Generates and tokenizes CBOR, with every major type, length form and commonly used tag."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ _RARE_TAGS: Final = (
 
 
 def head(draw: Draw, major: int, argument: int) -> bytes:
-    """An initial byte and its argument, at times longer than it has to be."""
+    """Encode an initial byte and its argument, sometimes in a longer form than necessary."""
     forms = ((24, 1), (25, 2), (26, 4), (27, 8))
     fits = [(info, size) for info, size in forms if argument < 1 << 8 * size]
     minimal = argument < 24 and not draw.chance(0.1)
@@ -80,7 +80,7 @@ def head(draw: Draw, major: int, argument: int) -> bytes:
 
 
 def document(draw: Draw) -> bytes:
-    """One data item, seldom followed by more or cut."""
+    """Generate one data item, occasionally followed by a second item."""
     made = item(draw, 0)
     if draw.chance(0.03):
         made += item(draw, MAX_DEPTH)
@@ -88,7 +88,7 @@ def document(draw: Draw) -> bytes:
 
 
 def piece(draw: Draw) -> bytes:
-    """A small item, a break, or a head without what it announces."""
+    """Generate a small item, a break code, or a head without its content."""
     if draw.chance(0.15):
         return draw.choice(
             (b"\xff", b"\x9f", b"\xbf", b"\x5f", b"\x7f", b"\x1c", b"\xfc", b"\xf8\x18")
@@ -99,7 +99,7 @@ def piece(draw: Draw) -> bytes:
 
 
 def item(draw: Draw, depth: int) -> bytes:
-    """A data item; containers hold less the deeper they are."""
+    """Generate a data item. Arrays and maps appear only up to `MAX_DEPTH`."""
     makers = _LEAVES if depth >= MAX_DEPTH or draw.chance(0.25) else _CONTAINERS
     return draw.choice(makers)(draw, depth)
 
@@ -110,7 +110,7 @@ def _integer(draw: Draw, _depth: int) -> bytes:
 
 
 def _strings(draw: Draw, major: int) -> bytes:
-    """The content of a string of one of the two kinds."""
+    """Generate the content of a byte string (major type 2) or a text string (major type 3)."""
     if major == 2:
         return draw.choice(_BYTES) if draw.chance(0.7) else draw.binary(0, 40)
     if draw.chance(0.05):
@@ -185,7 +185,7 @@ def _map(draw: Draw, depth: int) -> bytes:
 
 
 def _number(draw: Draw) -> bytes:
-    """Something that counts as a number in the content of a tag."""
+    """Generate an integer, bignum or float for use as the content of a tag."""
     kind = draw.integer(0, 3)
     if kind <= 1:
         small = draw.choice(
@@ -220,7 +220,7 @@ def _items(draw: Draw) -> bytes:
 
 
 def _networks(draw: Draw) -> bytes:
-    """The content of tags 260 and 261, 52 and 54: an address, or a network with its prefix."""
+    """Generate the content of tag 52, 54, 260 or 261: an address, or a network with a prefix."""
     address = draw.choice(_BYTES)
     written = head(draw, 2, len(address)) + address
     prefix = head(draw, 0, draw.choice((0, 8, 24, 31, 32, 33, 64, 128, 129, 255, 256)))
@@ -270,7 +270,7 @@ def _tag(draw: Draw, depth: int) -> bytes:
 
 
 def _shared(draw: Draw, depth: int) -> bytes:
-    """A shareable container that refers to itself, or is referred to behind it."""
+    """Generate a shareable value with a reference to it, either inside it or after it."""
     reference = b"\xd8\x1d" + head(draw, 0, draw.choice((0, 0, 0, 1, 2)))
     inner = draw.choice((_array, _map, _tag, _integer))(draw, depth + 2)
     way = draw.integer(0, 4)
@@ -286,7 +286,7 @@ def _shared(draw: Draw, depth: int) -> bytes:
 
 
 def _referred(draw: Draw, _depth: int) -> bytes:
-    """Strings and references to them (tags 256 and 25)."""
+    """Generate strings and references to them (tags 256 and 25)."""
     count = draw.integer(1, 4)
     content = b"".join(
         _string(draw, MAX_DEPTH)
@@ -302,7 +302,7 @@ _CONTAINERS: Final = (_array, _array, _map, _map, _tag, _tag, _tag, _shared, _re
 
 
 def tokens(data: bytes) -> Tokens:
-    """Heads with their strings, in order; they join to `data`, whatever it is."""
+    """Split any bytes into heads, each with its string content. The tokens join to `data`."""
     pieces: Tokens = []
     at = 0
     while at < len(data):
@@ -317,7 +317,7 @@ def tokens(data: bytes) -> Tokens:
 
 
 def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """The content of the first string, and the tags before it with another content."""
+    """Return the content of the first string and a function that frames and tags new content."""
     tags = b""
     for token in tokens(data):
         major, low = token[0] >> 5, token[0] & 31
@@ -332,7 +332,7 @@ def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
 
 
 def unit(pieces: Tokens, at: int) -> int:
-    """Index behind the data item that starts at a token."""
+    """Return the index of the first token after the data item that starts at token `at`."""
     need = [1]
     while need and at < len(pieces):
         initial = pieces[at][0]

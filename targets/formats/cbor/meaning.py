@@ -1,4 +1,4 @@
-"""What a decoder that interprets tags makes of the data model, where that is not in doubt."""
+"""Predicts the value that a tag-interpreting decoder returns, where that is unambiguous."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from fuzzfarm.targets.formats.implementation import Silent
 INTERPRETED: Final = frozenset(
     (0, 1, 2, 3, 4, 5, 25, 28, 29, 30, 35, 36, 37, 52, 54, 100, 256, 258, 260, 261, 1004, 43000)
 )
-"""Tags whose content such a decoder turns into another value, or refuses."""
+"""The tags whose content such a decoder converts to another value or rejects."""
 _SELF_DESCRIBED: Final = 55799
 
 
 def plain(value: object) -> object:
-    """`value` with bignums as integers and self-description removed.
+    """Return `value` with bignums as integers and without self-description tags.
 
-    Silent for other tags with a meaning, and for maps whose keys repeat or hold others.
+    Raise Silent for other interpreted tags, and for maps with duplicate or non-scalar keys.
     """
     done: list[object] = []
     waiting: list[tuple[object, bool]] = [(value, False)]
@@ -43,7 +43,7 @@ def plain(value: object) -> object:
 
 
 def _combine(opened: object, done: list[object]) -> None:
-    """Replace the content of `opened` on top of `done` by `opened` with that content."""
+    """Pop the converted children of `opened` from `done` and push the rebuilt container."""
     match opened:
         case list():
             cut = len(done) - len(opened)

@@ -1,4 +1,4 @@
-"""CBOR's generic data model (RFC 8949, section 2), where Python has no type of its own."""
+"""The types of CBOR's generic data model (RFC 8949, section 2) that Python lacks."""
 
 from __future__ import annotations
 
@@ -9,19 +9,19 @@ from fuzzfarm.targets.formats.flat import Parts
 
 
 class CborError(ValueError):
-    """Not well-formed, or not valid, CBOR. The text is one of few, with no input in it."""
+    """The input is malformed or invalid CBOR. The message is a fixed text without input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Simple:
-    """A simple value that is none of false, true, null and undefined."""
+    """A simple value other than false, true and null."""
 
     number: int
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Map:
-    """Pairs in the order of the bytes; keys may repeat."""
+    """A map as key-value pairs in input order. Keys may repeat."""
 
     pairs: tuple[tuple[object, object], ...]
 
@@ -38,7 +38,7 @@ UNDEFINED: Final = Simple(23)
 
 
 def parts(value: object) -> Parts | None:
-    """Containers and leaves of the model, for `flat`."""
+    """Split a `Map`, `Tag` or `Simple` into parts for `flat`. Return None for other values."""
     match value:
         case Map(pairs):
             return ("map", len(pairs)), [part for pair in pairs for part in pair]

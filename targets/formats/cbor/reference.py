@@ -1,7 +1,8 @@
-"""The farm's own CBOR decoder and encoder: incremental, strict, without recursion.
+"""The reference CBOR decoder and encoder, which are incremental, strict and not recursive.
 
-Decodes a sequence of data items (RFC 8742) into the generic data model: tags are kept, not
-interpreted. Strict is RFC 8949 section 5.3.1 (well-formedness) and valid UTF-8 in every text.
+The decoder reads a sequence of data items (RFC 8742) into the generic data model, and keeps tags
+without interpreting them. It requires well-formedness (RFC 8949, section 5.3.1) and valid UTF-8 in
+every text string.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _BREAK: Final = object()
 
 
 class _Open:
-    """An item whose content is still to come. `need` counts down; below 0: until a break."""
+    """An unfinished item. `need` counts its missing children, or is negative if a break ends it."""
 
     __slots__ = ("items", "major", "need", "number")
 
@@ -31,7 +32,7 @@ class _Open:
 
 
 class Decoder:
-    """One stream of data items."""
+    """An incremental decoder for one stream of data items."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
@@ -52,7 +53,7 @@ class Decoder:
         self._recurses = faults.on("cbor-recurses")
 
     def decode(self, data: bytes) -> object:
-        """The one item that `data` is. CborError; whatever came before does not matter."""
+        """Reset the decoder and return the single item in `data`, or raise CborError."""
         if self._keeps_state:
             self._error = None
         else:
@@ -66,7 +67,10 @@ class Decoder:
         return values[0]
 
     def first(self, data: bytes) -> tuple[object, int]:
-        """The first item in `data`, and where it ends. CborError, also when it is unfinished."""
+        """Return the first item and its end offset.
+
+        Raise CborError if it is invalid or incomplete.
+        """
         self.reset()
         self._buffer += data
         values: list[object] = []
@@ -77,16 +81,17 @@ class Decoder:
         return values[0], self._at
 
     def reset(self) -> None:
-        """Forget what is unfinished."""
+        """Discard buffered input, unfinished items and any stored error."""
         self._buffer.clear()
         self._at = 0
         self._open.clear()
         self._error = None
 
     def feed(self, chunk: bytes) -> list[object]:
-        """Take `chunk`; the items that it completes. CborError ends the stream.
+        """Consume `chunk` and return the items that it completes. A CborError ends the stream.
 
-        An error behind complete items is kept for the next call, so that chunks do not matter.
+        An error that follows complete items is raised by the next call, so that the result does not
+        depend on how the input is split.
         """
         self._require_sound()
         self._buffer += chunk
@@ -106,7 +111,7 @@ class Decoder:
         return values
 
     def close(self) -> None:
-        """CborError when an item is unfinished, or when there was one."""
+        """Raise CborError if an item is unfinished or an earlier call found an error."""
         self._require_sound()
         if self._open or self._buffer:
             raise CborError("the input ends inside an item")
@@ -116,7 +121,7 @@ class Decoder:
             raise self._error
 
     def _step(self, values: list[object]) -> bool:
-        """Read one head, with its payload; False: more bytes are needed."""
+        """Read one head and its payload. Return False if more bytes are needed."""
         initial = self._buffer[self._at]
         major, info = initial >> 5, initial & 31
         argument, end = info, self._at + 1
@@ -195,7 +200,7 @@ class Decoder:
             self._finish(values)
 
     def _put(self, value: object, values: list[object], chunk_of: int = 0) -> None:
-        """Give `value` to the item that waits for it, and finish what it completes."""
+        """Add `value` to the innermost open item, and finish the items that it completes."""
         if not self._open:
             if value is _BREAK:
                 raise CborError("a break outside an indefinite item")
@@ -218,7 +223,7 @@ class Decoder:
             self._finish(values)
 
     def _finish(self, values: list[object]) -> None:
-        """Close the innermost open item, and those that it completes."""
+        """Close the innermost open item and every enclosing item that this completes."""
         while True:
             value = _closed(self._open.pop())
             if not self._open:
@@ -246,7 +251,7 @@ def _closed(opened: _Open) -> object:
 
 
 def _depth(value: object) -> int:
-    """A planted fault: recursion that the input drives."""
+    """Walk `value` recursively. Only the injected bug `cbor-recurses` calls this."""
     match value:
         case list():
             return 1 + max(map(_depth, value), default=0)
@@ -256,14 +261,15 @@ def _depth(value: object) -> int:
 
 
 def decode(data: bytes) -> object:
-    """The one data item that `data` is. CborError."""
+    """Return the single data item in `data`, or raise CborError."""
     return Decoder().decode(data)
 
 
 def encode(value: object, *, indefinite: bool = False) -> bytes:
-    """The preferred serialization (RFC 8949, section 4.1), or with lengths left open.
+    """Encode a value of the kind that `decode` returns.
 
-    Takes what `decode` gives.
+    The result is the preferred serialization (RFC 8949, section 4.1). With `indefinite`, arrays and
+    maps have indefinite lengths.
     """
     written = bytearray()
     waiting: list[object] = [value]
@@ -286,7 +292,7 @@ def encode(value: object, *, indefinite: bool = False) -> bytes:
 
 
 def _container(value: object) -> tuple[int, int, list[object] | None]:
-    """Major type, argument and content of what has content."""
+    """Return the major type, argument and children of a container. A scalar's children are None."""
     match value:
         case list():
             return 4, len(value), value
@@ -327,7 +333,7 @@ def _head(major: int, argument: int) -> bytes:
 
 
 def _float(value: float) -> bytes:
-    """The shortest form that keeps the value; NaN is always the half one."""
+    """Encode a float in the shortest exact form. NaN always uses half precision."""
     if math.isnan(value):
         return b"\xf9\x7e\x00"
     for initial, form in ((0xF9, ">e"), (0xFA, ">f")):

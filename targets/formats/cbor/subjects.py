@@ -1,4 +1,4 @@
-"""Adapters: the farm's reference, and cbor2 in its native and its pure form."""
+"""Adapters for the CBOR reference, and for the native and pure-Python forms of cbor2."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 Errors = tuple[type[Exception], ...]
 UTC: Final = datetime.UTC
 FIRST: Final = bytes.fromhex("83d81c8161616161d81d00")
-"""A document before another one: what it shares must be forgotten."""
+"""A document with shared values. A decoder must forget them before it reads the next document."""
 _FAR: Final = datetime.datetime(2200, 1, 1, tzinfo=UTC)
 
 
@@ -50,7 +50,7 @@ def _strict(decode: Callable[[bytes], object]) -> Decode:
 
 
 class _ReferenceStream:
-    """The reference, in chunks."""
+    """The reference decoder as a `Stream`."""
 
     def __init__(self) -> None:
         self._decoder = own.Decoder()
@@ -70,7 +70,7 @@ class _ReferenceStream:
 
 
 def reference() -> Implementation:
-    """The farm's own decoder, against a second reading of the same document."""
+    """Return the reference decoder, which is compared with an independent validator."""
     return Implementation(
         name="reference",
         decode=_strict(lambda data: own.Decoder().decode(data)),
@@ -90,7 +90,7 @@ def reference() -> Implementation:
 
 
 def _special(value: object) -> Parts | None:
-    """The classes of cbor2, which has several of each."""
+    """Split cbor2's values for `flat`. Classes are matched by name, as each form has its own."""
     held: Any = value
     match type(value).__name__:
         case "CBORTag":
@@ -105,7 +105,7 @@ def _special(value: object) -> Parts | None:
         except OverflowError:
             return None
     if isinstance(value, decimal.Decimal) and value.is_zero():
-        return ("decimal", value.as_tuple()[1:]), ()  # a mantissa of zero has no sign
+        return ("decimal", value.as_tuple()[1:]), ()  # a zero mantissa has no sign
     if isinstance(value, Message):
         return ("mime", value.get_payload()), ()
     return None
@@ -116,7 +116,7 @@ def _normal(value: object) -> object:
 
 
 def _unordered(value: object) -> object:
-    """Like `_normal`, for encoders that sort. Refused: maps in maps too deep for the stack."""
+    """Normalize a value with sorted maps. Raise Refused if the maps nest too deeply to sort."""
 
     def text(held: object) -> Text:
         return Text(repr(flat(held, special)))
@@ -133,10 +133,11 @@ def _unordered(value: object) -> object:
 
 
 def _within_years(value: object) -> object:
-    """Seconds as a double keep microseconds for some centuries only.
+    """Normalize a value, or raise Refused if timestamps cannot represent it exactly.
 
-    A moment near the ends of years 1 to 9999 may lie outside of them in UTC: its seconds, which
-    have no zone, are right, and are then no `datetime` of Python any more.
+    Seconds stored as a double keep microseconds for only a few centuries. A time near the start of
+    year 1 or the end of year 9999 may fall outside those years in UTC. Its timestamp is then
+    correct, but cannot be converted back to a `datetime`.
     """
     items = _normal(value)
     assert isinstance(items, tuple)
@@ -174,14 +175,14 @@ def _is_deep(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
 
 
 MAX_DEPTH: Final = 400
-"""Levels that cbor2 takes by default, since 5.9."""
+"""The default nesting limit of cbor2 5.9 and later."""
 _DEPTH: Final = Exemption(
     "cbor2 max_depth", f"documented: a limit, {MAX_DEPTH} by default, since 5.9", _is_deep
 )
 
 
 class _Codec:
-    """One of the implementations that a release of cbor2 has."""
+    """One of the implementations in a cbor2 release."""
 
     def __init__(self, name: str, modules: tuple[Any, ...], package: Any) -> None:
         def find(what: str) -> Any:
@@ -194,7 +195,7 @@ class _Codec:
         self._loads, self._dumps = find("loads"), find("dumps")
         self._decoder = find("CBORDecoder")
         self._natives = Natives(find("CBORTag"), find("CBORSimpleValue"), find("undefined"))
-        # The native and the pure implementation may each have classes of their own.
+        # The native and the pure implementation may each define their own error classes.
         self._decode_errors: Errors = (package.CBORDecodeError, find("CBORDecodeError"))
         self._encode_errors: Errors = (package.CBOREncodeError, find("CBOREncodeError"))
 
@@ -205,7 +206,7 @@ class _Codec:
             raise refusal(error) from None
 
     def _decode_shared(self, data: bytes) -> object:
-        """With room for the tags that sharing writes: they count as levels of nesting, too."""
+        """Decode with a higher depth limit if needed, as value-sharing tags count as nesting."""
         try:
             return self.decode(data)
         except Refused as refused:
@@ -214,7 +215,7 @@ class _Codec:
         return self.decode(data, max_depth=2 * MAX_DEPTH + 2)
 
     def hooked(self, data: bytes) -> object:
-        """With every hook in use, and errors of text replaced."""
+        """Decode with every hook set and with invalid UTF-8 replaced."""
         return self.decode(
             data,
             tag_hook=lambda *given: given[-1] if len(given) == 1 else given[1],
@@ -223,7 +224,7 @@ class _Codec:
         )
 
     def entries(self) -> dict[str, Decode]:
-        """The same value through other interfaces of the decoder."""
+        """Return the decoder's other entry points, which must produce the same value."""
 
         def from_bytes(data: bytes) -> object:
             return self._decoder(io.BytesIO()).decode_from_bytes(data)
@@ -265,7 +266,7 @@ class _Codec:
         return decode
 
     def encoders(self) -> dict[str, Encoder]:
-        """The options of this release, each alone and some together."""
+        """Return an encoder for each option of this release, and for both kinds of sharing."""
         found = {"default": Encoder(self._encode(), canonical=False)}
         keeps = {"date_as_datetime": _without_dates, "datetime_as_timestamp": _within_years}
         for option in (
@@ -297,11 +298,11 @@ class _Codec:
         return encode
 
     def build(self, draw: Draw) -> object:
-        """A value that the encoder takes, with classes of this implementation."""
+        """Generate a value for the encoder from this implementation's classes."""
         return self._natives.value(draw)
 
     def write(self, value: object, **options: Any) -> bytes | None:
-        """Its bytes; None: it is refused, or this release has no such option."""
+        """Encode `value`. Return None if it is rejected or this release lacks an option."""
         refused: Errors = (*self._encode_errors, TypeError)
         try:
             return bytes(self._dumps(value, timezone=UTC, **options))
@@ -358,11 +359,11 @@ def _pure() -> _Codec:
 
 
 def _from_files() -> _Codec:
-    """The native implementation, given files instead of bytes, which it reads in steps."""
+    """Return the native implementation on file objects, which it reads incrementally."""
     package = importlib.import_module("cbor2")
 
     class Files:
-        """The functions of cbor2 that take files."""
+        """A `loads` and `dumps` pair that calls cbor2's file functions."""
 
         @staticmethod
         def loads(data: bytes, **options: Any) -> object:
@@ -385,15 +386,15 @@ def _or_none(make: Callable[[], _Codec]) -> _Codec | None:
 
 
 def cbor2_c() -> Implementation:
-    """The native implementation: C before 6.0, Rust since."""
+    """Return cbor2's native implementation: C before 6.0, and Rust from 6.0."""
     return _native().implementation(_or_none(_pure), native=True)
 
 
 def cbor2_pure() -> Implementation:
-    """The implementation in Python, up to 5.9; since 6.0 the native one, on files."""
+    """Return cbor2's Python implementation, or from 6.0 the native implementation on files."""
     try:
         _pure()
     except ModuleNotFoundError:
         return _from_files().implementation(None, native=True)
-    # Not beside its native twin, whose crashes would end the process: that one looks at this.
+    # A crash in the native code would end the process, so only `cbor2-c` compares the two.
     return _pure().implementation(None, native=False)

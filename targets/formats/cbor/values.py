@@ -1,4 +1,4 @@
-"""Values that CBOR encoders document to take: of every type, and of every size class."""
+"""Generates values of every type and size class that CBOR encoders document as supported."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _ZONES: Final = (0, 60, -60, 330, -690, 1439, -1439, 1)
 
 
 def model(draw: Draw, depth: int = 0) -> object:
-    """A value of the generic data model, for the reference's encoder."""
+    """Generate a value of the generic data model for the reference encoder."""
     kind = draw.integer(0, 9 if depth < 4 else 5)
     match kind:
         case 0:
@@ -61,7 +61,7 @@ def model(draw: Draw, depth: int = 0) -> object:
 
 
 class Natives:
-    """Python values for cbor2, whose own types are parameters: releases differ in them."""
+    """A generator of Python values for cbor2. Its classes are passed in, as releases differ."""
 
     def __init__(self, tag: Any, simple: Any, undefined: object) -> None:
         self._tag = tag
@@ -69,7 +69,7 @@ class Natives:
         self._undefined = undefined
 
     def value(self, draw: Draw, depth: int = 0) -> object:
-        """Any value; containers hold less the deeper they are."""
+        """Generate a value. Containers appear only up to a fixed depth."""
         if depth >= 3 or draw.chance(0.5):
             return self._leaf(draw)
         kind = draw.integer(0, 7)
@@ -157,6 +157,6 @@ class Natives:
         return ipaddress.IPv6Network((2**125, draw.integer(3, 128)), strict=False)
 
     def _shared(self, draw: Draw, depth: int) -> object:
-        """The same object more than once."""
+        """Generate a value that contains the same object several times."""
         one = [self.value(draw, depth + 2)]
         return [one, one, {"a": one, "b": draw.choice(TEXTS[:8])}]

@@ -1,6 +1,6 @@
-"""A second reading of RFC 8949: whether bytes are one well-formed, valid data item; no values.
+"""An independent RFC 8949 validator, which checks that bytes are one valid data item.
 
-Shares no code with the reference: positions and counters, in the order of appendix C.
+It builds no values and shares no code with the reference. It follows appendix C of the RFC.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ _OPEN_ENDED: Final = -1
 
 
 def require(data: bytes) -> None:
-    """CborError unless `data` is one data item and nothing else."""
+    """Raise CborError unless `data` is exactly one data item."""
     at = 0
-    # For each open item: how many more it wants, and whether a map is between key and value.
+    # For each open item, these hold the number of missing children and the major type.
     wanted: list[int] = [1]
     kinds: list[int] = [0]
     while wanted:
@@ -42,7 +42,7 @@ def require(data: bytes) -> None:
 
 
 def _item(data: bytes, initial: int, at: int, opened: tuple[list[int], list[int]]) -> int:
-    """Read what follows an initial byte; the position behind it. Pushes what it opens."""
+    """Read the rest of an item and return its end offset. Push a new container onto `opened`."""
     kind, low = divmod(initial, 32)
     if low == 31:
         return _open_ended(data, kind, at, opened)

@@ -1,4 +1,4 @@
-"""Whether two encoders write one value alike, and one encoder one value in one canonical form."""
+"""Checks that two encoders write the same bytes, and that the canonical form is unique."""
 
 from __future__ import annotations
 
@@ -11,20 +11,22 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Writer(Protocol):
-    """An implementation that makes values of its own classes, and writes them."""
+    """An implementation that generates values from its own classes and encodes them."""
 
     name: str
 
     def build(self, draw: Draw) -> object:
-        """A value that the encoder takes."""
+        """Generate a value that the encoder supports."""
 
     def write(self, value: object, **options: Any) -> bytes | None:
-        """Its bytes; None: it is refused."""
+        """Return the encoding of `value`, or None if the encoder rejects it."""
 
 
 def require_one_writing(codecs: Sequence[Writer], data: bytes) -> None:
-    """Violation when two implementations write one value otherwise, or when the canonical form of
-    a mapping depends on the order in which it was filled."""
+    """Raise Violation if two implementations encode a value differently.
+
+    Also raise it if the canonical form of a mapping depends on insertion order.
+    """
     for options in ({}, {"canonical": True}, {"value_sharing": True}, {"string_referencing": True}):
         given: dict[str, Any] = dict(options)
         written = [codec.write(codec.build(Recipe(data)), **given) for codec in codecs]
@@ -45,7 +47,7 @@ def require_one_writing(codecs: Sequence[Writer], data: bytes) -> None:
 
 
 def _turned(value: object) -> object:
-    """The same value, with mappings filled the other way round."""
+    """Return an equal value whose dictionaries are filled in reverse order."""
     if type(value) is dict:
         return {key: _turned(held) for key, held in reversed(value.items())}
     if type(value) is list:

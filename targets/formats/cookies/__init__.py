@@ -1,1 +1,1 @@
-"""Values of header fields: cookies, parameters, lists with weights, ranges, dates, entity tags."""
+"""HTTP header values: cookies, parameters, weighted lists, ranges, dates and entity tags."""

@@ -1,4 +1,4 @@
-"""Subjects that read header fields, for the target's table; nothing here imports them."""
+"""Declares the subjects that parse header fields, without importing their packages."""
 
 from __future__ import annotations
 

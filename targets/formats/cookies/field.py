@@ -1,19 +1,19 @@
-"""How an input holds a field, and what it says as plain data."""
+"""Splits an input into a header field, and represents parsed fields as plain data."""
 
 from __future__ import annotations
 
 Items = tuple[tuple[str, object], ...]
-"""What a field says, in order: what each item is, and its value."""
+"""A parsed field as a sequence of (kind, value) items."""
 
 
 def split(data: bytes) -> tuple[str, str]:
-    """Name in lower case, and value; each byte a character, as WSGI gives them."""
+    """Return the lower-case name and the value, both decoded as Latin-1, as in WSGI."""
     name, _, value = data.partition(b":")
     return name.strip(b" ").lower().decode("latin-1"), value.strip(b" ").decode("latin-1")
 
 
 def pairs(kind: str, found: list[tuple[str, str]]) -> Items:
-    """Items of named values."""
+    """Convert (name, value) pairs of the given kind to items."""
     return tuple(
         item for name, text in found for item in ((kind, name), (f"value of a {kind}", text))
     )

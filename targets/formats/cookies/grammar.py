@@ -1,4 +1,4 @@
-"""Header fields as a grammar: names that parsers know, and values mostly right."""
+"""A grammar of header fields, with names that parsers know and mostly valid values."""
 
 from __future__ import annotations
 
@@ -156,12 +156,12 @@ _OTHERS: Final[dict[bytes, Words]] = {
 
 
 def field(draw: Draw) -> bytes:
-    """A field: name, colon, value."""
+    """Generate a header field as `Name: value`."""
     return draw.choice(_MAKERS)(draw)
 
 
 def cookies(draw: Draw) -> bytes:
-    """A Cookie or Set-Cookie field."""
+    """Generate a Cookie or Set-Cookie field."""
     parts = []
     for _ in range(draw.choice((1, 1, 2, 3, 5))):
         key = draw.choice(_ODD_KEYS if draw.chance(0.06) else _KEYS)
@@ -214,7 +214,7 @@ _MAKERS: Final[tuple[Callable[[Draw], bytes], ...]] = (
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Words and single bytes."""
+    """Split `data` into words and single bytes."""
     return _PIECES.findall(data)
 
 
@@ -239,6 +239,6 @@ def _any_word(draw: Draw) -> bytes:
 
 
 GRAMMAR: Final = Grammar(field, tokens=tokens, change=editing(field, tokens, _edit))
-"""Fields of all names."""
+"""The grammar of all supported header fields."""
 COOKIES: Final = Grammar(cookies, tokens=tokens, change=editing(cookies, tokens, _edit))
-"""Cookie fields."""
+"""The grammar of Cookie and Set-Cookie fields."""

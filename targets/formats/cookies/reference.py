@@ -1,4 +1,4 @@
-"""A strict reader of fields, from RFC 6265 and RFC 9110. It is silent on what these leave open."""
+"""A strict parser of header fields (RFC 6265, RFC 9110). Unclear cases raise `Silent`."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _MONTHS: Final = (
 
 
 def read(data: bytes) -> Items:
-    """What a field says. Silent where it does not plainly say it."""
+    """Parse a field. Raise Silent if it is unknown or not in a plain, unambiguous form."""
     name, value = split(data)
     reader = _READERS.get(name)
     if reader is None:
@@ -38,7 +38,7 @@ def read(data: bytes) -> Items:
 
 
 def read_cookies(data: bytes) -> Items:
-    """What a Cookie field says. Silent of any other."""
+    """Parse a Cookie field. Raise Silent for any other field."""
     if split(data)[0] != "cookie":
         raise Silent
     return read(data)
@@ -48,7 +48,7 @@ def _cookie(value: str) -> Items:
     found: list[tuple[str, str]] = []
     for part in value.split("; "):
         if part.startswith("=") and _COOKIE.fullmatch(part[1:]):
-            continue  # RFC 6265 section 5.2: a cookie without a name is no cookie of another name
+            continue  # RFC 6265 section 5.2: a nameless cookie must not become a named cookie
         match = _COOKIE.fullmatch(part)
         if match is None or match[1].startswith("$") or match[2][:1] == '"':
             raise Silent

@@ -1,4 +1,4 @@
-"""Adapters: parsers of header fields as functions from an input to items, and what writes them."""
+"""Adapters for libraries that parse and write header fields."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def _same(value: object) -> object:
 
 
 def _grouped(value: object) -> object:
-    """Items whose cookies of one name are together, as a MultiDict keeps them."""
+    """Sort cookie items by name, because a MultiDict groups equal names together."""
     items: Any = value
     if not items or items[0][0] != "cookie":
         return value
@@ -97,7 +97,7 @@ def _implementation(name: str, decode: Callable[[bytes], object], **more: Any) -
 
 
 def reference_fields() -> Implementation:
-    """The farm's own reader."""
+    """Return the reference parser of header fields."""
 
     def decode(data: bytes) -> object:
         try:
@@ -109,7 +109,7 @@ def reference_fields() -> Implementation:
 
 
 def http_cookies() -> Implementation:
-    """`http.cookies` of the standard library."""
+    """Return the adapter for the standard library's `http.cookies`."""
 
     def decode(data: bytes) -> object:
         name, value = split(data)
@@ -146,7 +146,7 @@ def http_cookies() -> Implementation:
 
 
 def _named(kind: str, value: object) -> list[tuple[str, str]]:
-    """Pairs of a value of items; Refused if they are of another kind."""
+    """Convert items to (name, value) pairs. Raise Refused if the items are not of `kind`."""
     items: Any = value
     if not items or items[0][0] != kind:
         raise Refused(f"no {kind}")
@@ -165,7 +165,7 @@ def _text(draw: Draw, texts: list[str]) -> str:
 
 
 def werkzeug_fields() -> Implementation:
-    """The functions of `werkzeug.http` that read and write fields."""
+    """Return the adapter for the functions in `werkzeug.http` that parse and write fields."""
     from werkzeug import http as package
 
     readers = _werkzeug_readers(package)
@@ -191,7 +191,7 @@ def werkzeug_fields() -> Implementation:
 
 def _werkzeug_readers(package: Any) -> Mapping[str, Callable[[str], Items]]:
     def cookie(value: str) -> Items:
-        # Before 2.3 a str was taken for what WSGI gives, since then it is text.
+        # Before 2.3, werkzeug treated a str as a WSGI string. Later releases treat it as text.
         return pairs("cookie", list(package.parse_cookie(value).items(multi=True)))
 
     def options(value: str) -> Items:
@@ -214,7 +214,7 @@ def _werkzeug_readers(package: Any) -> Mapping[str, Callable[[str], Items]]:
         moment = package.parse_date(value)
         if moment is None:
             raise Refused("no date")
-        with contextlib.suppress(OverflowError):  # the first and the last day there are
+        with contextlib.suppress(OverflowError):  # raised for the earliest and latest dates
             moment = moment.astimezone(datetime.UTC)
         return (("moment", moment.isoformat()),)
 
@@ -249,7 +249,7 @@ def _werkzeug_readers(package: Any) -> Mapping[str, Callable[[str], Items]]:
 
 
 def _werkzeug_authentication(package: Any) -> tuple[Callable[..., object], Callable[..., object]]:
-    """Readers of both sides of HTTP authentication, wherever the release has them."""
+    """Return the parsers of Authorization and WWW-Authenticate for the installed release."""
     from werkzeug import datastructures
 
     if hasattr(datastructures.Authorization, "from_header"):
@@ -293,7 +293,7 @@ def _dump_date(package: Any, value: object) -> bytes:
 def _made(draw: Draw) -> object:
     if draw.chance(0.4):
         return _made_cookies(draw, latin=False)
-    # Documented: %22 stands for a quote, and a path of an old browser for its last part.
+    # werkzeug documents that it reads %22 as a quote, and shortens an old browser's file path.
     texts = [text for text in _TEXTS if text.isascii() and text.isprintable() and "%" not in text]
     names = dict.fromkeys(draw.choice(("a", "b", "charset", "x-y")) for _ in range(2))
     found = [(name, _text(draw, texts)) for name in names]
@@ -301,10 +301,10 @@ def _made(draw: Draw) -> object:
 
 
 def aiohttp_cookies() -> Implementation:
-    """The readers of Cookie and Set-Cookie of aiohttp."""
+    """Return the adapter for aiohttp's Cookie and Set-Cookie parsers."""
     from aiohttp import _cookie_helpers
 
-    # Every refused cookie is logged.
+    # aiohttp logs every cookie that it rejects.
     logging.getLogger("aiohttp").addHandler(logging.NullHandler())
 
     def decode(data: bytes) -> object:

@@ -1,4 +1,4 @@
-"""Where implementations treat a construct otherwise than the RFC, by their own documentation."""
+"""The documented deviations of HTTP/1 implementations from the RFC."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ AIOHTTP_RESPONSES: Final[Choices] = {
 
 
 def upper_method(message: Message) -> Message:
-    """aiohttp gives methods in upper case."""
+    """Convert the method to upper case, as aiohttp does."""
     return dataclasses.replace(message, start=(message.start[0].upper(), *message.start[1:]))
 
 
 def as_environ(message: Message) -> Message:
-    """waitress gives fields as WSGI wants them: one value for each name, `_` for `-`."""
+    """Convert the fields to WSGI form, as waitress does: one value per name, and `_` for `-`."""
     merged: dict[bytes, bytes] = {}
     chunked = any(name == b"transfer-encoding" for name, _ in message.fields)
     for name, value in message.fields:

@@ -1,4 +1,4 @@
-"""Bodies in chunks, RFC 9112 section 7.1."""
+"""Parses chunked bodies (RFC 9112, section 7.1)."""
 
 from __future__ import annotations
 
@@ -22,29 +22,29 @@ MANY_DIGITS: Final = 15
 
 
 class Source(Protocol):
-    """What the body is read from."""
+    """The stream from which a body is read."""
 
     def note(self, construct: str, detail: str = "") -> None:
-        """Say that `construct` was met; ends reading if its rule says so."""
+        """Record that `construct` occurred, and stop reading if its rule requires that."""
 
     def missing(self, what: str) -> Exception:
-        """What to raise where bytes are missing."""
+        """Return the exception to raise when the input ends inside `what`."""
 
     def take(self, size: int, what: str) -> bytes:
-        """The next bytes."""
+        """Consume and return the next `size` bytes."""
 
     def peek(self, size: int) -> bytes:
-        """The next bytes, left where they are."""
+        """Return the next `size` bytes without consuming them."""
 
     def find(self, needle: bytes) -> int:
-        """How far away `needle` is; negative: nowhere."""
+        """Return the distance to `needle`, or a negative number if it does not occur."""
 
     def trailers(self) -> list[tuple[bytes, bytes]]:
-        """Field lines up to the empty line, in the place of trailers."""
+        """Read the trailer fields up to the empty line."""
 
 
 def body(source: Source) -> bytes:
-    """The data of all chunks; trailers are read and forgotten."""
+    """Return the joined data of all chunks. Trailers are read and discarded."""
     data: list[bytes] = []
     while size := _size(source):
         data.append(source.take(size, "chunk data"))

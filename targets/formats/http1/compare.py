@@ -1,4 +1,4 @@
-"""What an implementation made of a connection, held against the RFC message by message."""
+"""Compares the messages that an implementation parsed with those of the reference."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.formats.implementation import Implementation, Refused
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Read = Callable[[Sequence[bytes], str], Reading]
-"""Feed chunks and then the end, as seen by `view`; undocumented errors escape."""
+"""A function that parses the chunks of a connection for a view. Undocumented errors propagate."""
 _BLANKS: Final = re.compile(rb"[ \t]+")
 _FRAMING: Final = (b"content-length", b"transfer-encoding")
 _READ_OTHERWISE: Final = frozenset(
@@ -29,12 +29,12 @@ _READ_OTHERWISE: Final = frozenset(
         "odd framing where there is no body",
     }
 )
-"""Constructs that may be refused, and that are the likely cause when a message is read wrongly."""
+"""Constructs that may be rejected, and that are the likely cause of a misparsed message."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Choice:
-    """A rule that an implementation follows by its own documentation, and why that is fair."""
+    """A rule that an implementation documents in place of the RFC's, and why it is acceptable."""
 
     rule: Rule
     reason: str
@@ -42,28 +42,28 @@ class Choice:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Parser:
-    """An implementation of HTTP/1, and what may be expected of it."""
+    """An HTTP/1 implementation and the behavior that is expected of it."""
 
     name: str
     read: Read
     requests: bool = True
     responses: bool = False
     choices: Mapping[str, Choice] = dataclasses.field(default_factory=lambda: MappingProxyType({}))
-    """Constructs of `RULES`, or one detail of them, that it documents to treat otherwise."""
+    """The constructs of `RULES`, optionally with a detail, for which it documents another rule."""
     shown: Callable[[Message], Message] = lambda message: message
-    """A message of the reference as this implementation can tell it."""
+    """Converts a message of the reference to the form in which this implementation returns it."""
 
     def rules(self) -> Mapping[str, Rule]:
-        """The rules of the RFC with those of its own."""
+        """Return the RFC's rules, overridden by the implementation's documented choices."""
         return {**RULES, **{name: choice.rule for name, choice in self.choices.items()}}
 
     def reads(self, stream: bytes) -> bool:
-        """Whether such streams are for it at all."""
+        """Return whether the parser handles this kind of stream (requests or responses)."""
         return self.responses if is_response(stream) else self.requests
 
 
 def implementation(parser: Parser) -> Implementation:
-    """What the checks of this target see of a parser."""
+    """Wrap a parser in the `Implementation` that the checks use."""
     rules = parser.rules()
 
     def compare(stream: bytes) -> None:
@@ -91,7 +91,7 @@ def implementation(parser: Parser) -> Implementation:
 
 
 class _Buffered:
-    """A stream whose chunks are fed one by one, each a chunk of its own, when it ends."""
+    """A `Stream` that collects the chunks and feeds them to the parser one by one on `close`."""
 
     def __init__(self, parser: Parser) -> None:
         self._parser = parser
@@ -105,18 +105,18 @@ class _Buffered:
         stream = b"".join(self._chunks)
         if not self._parser.reads(stream):
             return []
-        # When a refusal is said may depend on chunks: some look at whole lines only. What was read
-        # before it may not.
+        # Some parsers examine only whole lines, so the moment of a rejection may depend on the
+        # chunks. The messages parsed before the rejection must not.
         return list(self._parser.read(self._chunks, views(stream)[0]).messages)
 
 
 def lines(stream: bytes) -> list[int]:
-    """Positions at which lines and words begin and end."""
+    """Return the offsets at which lines and words begin and end."""
     return [found.start() for found in re.finditer(rb"\r\n|[ :;,=]|(?<=\n)|\b", stream)]
 
 
 def require_same(parser: Parser, expected: Reading, got: Reading) -> None:
-    """Violation when messages were read that the RFC refuses, or lost, or read otherwise."""
+    """Raise Violation if the parser accepted an invalid message, lost one or misparsed one."""
     told = f"agree: {parser.name}"
     for number, message in enumerate(expected.messages):
         if number >= len(got.messages):
@@ -147,9 +147,10 @@ def _lost(got: Reading) -> str:
 
 
 def _difference(expected: Message, got: Message) -> tuple[str, str] | None:
-    """What differs, and both sides; None: nothing.
+    """Return the part of the message that differs and both values, or None if nothing differs.
 
-    Blanks inside values do not count, nor how framing fields are given: the body shows them.
+    Runs of whitespace inside values are ignored. So are the framing fields, because the body shows
+    their effect.
     """
     if expected.start != got.start:
         return "start line", f"{got.start} for {expected.start}"

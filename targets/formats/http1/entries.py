@@ -1,4 +1,4 @@
-"""Subjects that read HTTP/1, for the target's table; nothing here imports them."""
+"""Declares the subjects that parse HTTP/1, without importing their packages."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
         package="gunicorn",
         instrument=("gunicorn.http",),
         requires=("gunicorn>=20",),
-        # Old releases look for their plug-ins through pkg_resources.
+        # Old releases find their plug-ins through pkg_resources.
         pins={"<21": ("setuptools<81",)},
         inputs=REQUESTS,
     ),

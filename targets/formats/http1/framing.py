@@ -1,4 +1,4 @@
-"""How long a body is: Content-Length and Transfer-Encoding, RFC 9112 section 6."""
+"""Determines a body's length from Content-Length and Transfer-Encoding (RFC 9112, section 6)."""
 
 from __future__ import annotations
 
@@ -16,30 +16,30 @@ _MANY_DIGITS: Final = 15
 
 
 class Notes(Protocol):
-    """Who is told which construct was met."""
+    """The receiver of the unusual constructs that parsing encounters."""
 
     def note(self, construct: str, detail: str = "") -> None:
-        """Say that `construct` was met; ends reading if its rule says so."""
+        """Record that `construct` occurred, and stop reading if its rule requires that."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Framing:
-    """The extent of a body."""
+    """The way in which a body is delimited, and its length."""
 
     kind: Kind
     length: int = 0
     doubtful: bool = False
-    """The connection must be closed behind it."""
+    """Whether the connection must be closed after this message."""
 
 
 def closes(version: bytes, fields: Sequence[tuple[bytes, bytes]]) -> bool:
-    """Whether the connection ends behind a message, or is not sure to stay."""
+    """Return whether the connection closes, or may close, after a message."""
     options = {option.lower() for option in elements(fields, b"connection")}
     return version == b"1.0" or b"close" in options
 
 
 def elements(fields: Sequence[tuple[bytes, bytes]], name: bytes) -> list[bytes]:
-    """The elements of a list over all lines of that name."""
+    """Return the elements of a comma-separated list from all fields called `name`."""
     lists = [value for known, value in fields if known == name]
     return [element.strip(b" \t") for value in lists for element in value.split(b",")]
 
@@ -47,7 +47,7 @@ def elements(fields: Sequence[tuple[bytes, bytes]], name: bytes) -> list[bytes]:
 def framing(
     notes: Notes, version: bytes, fields: Sequence[tuple[bytes, bytes]], *, response: bool
 ) -> Framing:
-    """The extent that the fields of a message state."""
+    """Return the framing that the header fields of a message specify."""
     lengths = [value for name, value in fields if name == b"content-length"]
     codings_lines = [name for name, _ in fields if name == b"transfer-encoding"]
     if len(lengths) > 1 or len(codings_lines) > 1:
@@ -102,5 +102,5 @@ def _length(notes: Notes, lines: list[bytes]) -> int:
         notes.note("Content-Length repeated alike")
     if len(values[0]) > _MANY_DIGITS:
         notes.note("Content-Length of many digits")
-    # `int` refuses thousands of digits; a hundred are as far beyond any body.
+    # `int` rejects thousands of digits, and a hundred digits already exceed any body.
     return int(values[0].lstrip(b"0")[:100] or b"0")

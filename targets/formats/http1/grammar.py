@@ -1,4 +1,4 @@
-"""Connections as a grammar: mostly right, an odd word at any place, and then more behind it."""
+"""A grammar of mostly valid HTTP/1 connections, in which any word may be unusual or invalid."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar, editing
 
 ODD: Final = 0.02
-"""How often a word is an odd one."""
+"""The probability that a word is unusual or invalid."""
 _PIECES: Final = re.compile(rb"\r\n|[A-Za-z0-9\-]+|.", re.DOTALL)
 
 
 def connection(draw: Draw, responses: bool | None = None) -> bytes:
-    """A stream of one to three messages."""
+    """Generate a stream of one to three messages, often followed by a plain extra message."""
     if responses is None:
         responses = draw.chance(0.4)
     make = _response if responses else _request
@@ -29,7 +29,7 @@ def connection(draw: Draw, responses: bool | None = None) -> bytes:
 
 
 def requests(draw: Draw) -> bytes:
-    """A stream that a client sends."""
+    """Generate a stream that a client sends."""
     return connection(draw, responses=False)
 
 
@@ -137,7 +137,7 @@ def _chunks(draw: Draw) -> bytes:
 
 
 def _both(draw: Draw) -> Framed:
-    """Both framings, and a body that one of them fits."""
+    """Generate both Transfer-Encoding and Content-Length, with a chunked body."""
     chunks = _chunks(draw)
     coding, _ = _in_chunks(draw)
     fields = [*coding, *_length(draw, chunks if draw.chance(0.5) else b"")]
@@ -145,7 +145,7 @@ def _both(draw: Draw) -> Framed:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Words, line ends and single bytes."""
+    """Split `data` into words, line endings and single bytes."""
     return _PIECES.findall(data)
 
 
@@ -195,6 +195,6 @@ def _any_word(draw: Draw) -> bytes:
 
 
 GRAMMAR: Final = Grammar(connection, tokens=tokens, change=editing(connection, tokens, _edit))
-"""Streams of either side."""
+"""The grammar of request streams and response streams."""
 REQUESTS: Final = Grammar(requests, tokens=tokens, change=editing(requests, tokens, _edit))
-"""Streams of clients."""
+"""The grammar of request streams."""

@@ -1,4 +1,4 @@
-"""Messages of a connection as plain data, the same for every implementation."""
+"""The messages of a connection as plain data, in the same form for every implementation."""
 
 from __future__ import annotations
 
@@ -6,9 +6,13 @@ import dataclasses
 from typing import Final, Literal
 
 End = Literal["bad", "free", "open", "done"]
-"""Why reading ended: it must be refused, the RFC leaves a choice, bytes are missing, none left."""
+"""The reason why parsing stopped.
+
+`bad`: the input must be rejected. `free`: the RFC leaves a choice. `open`: the input is incomplete.
+`done`: no message is left.
+"""
 SERVER: Final = ""
-"""The view of a server, which reads requests; a client is named by the method that it sent."""
+"""The view of a server, which reads requests. A client's view is the method that it sent."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -16,31 +20,31 @@ class Message:
     """One complete message."""
 
     start: tuple[bytes, ...]
-    """Method, target, version of a request; version, status, reason of a response."""
+    """A request's method, target and version, or a response's version, status and reason."""
     fields: tuple[tuple[bytes, bytes], ...]
-    """Names in lower case and values without blanks around them, in order; no trailers."""
+    """The header fields in order, with lower-case names and stripped values, without trailers."""
     body: bytes
     may_refuse: str = ""
-    """A construct in it that a recipient may refuse; the first one."""
+    """The first construct in the message that a recipient may reject."""
     last: bool = False
-    """What follows on the connection is no message, or need not be read."""
+    """Whether the rest of the connection is not a message, or need not be read."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reading:
-    """All complete messages of a connection, and why there are no more."""
+    """All complete messages of a connection, and the reason why parsing stopped."""
 
     messages: tuple[Message, ...]
     end: End
     reason: str = ""
-    """The construct that ended it: a key of `rules.RULES`; or words of an implementation."""
+    """The construct that stopped parsing (a key of `rules.RULES`), or the parser's own error."""
 
 
 def is_response(stream: bytes) -> bool:
-    """Whether a stream is one that a server sends."""
+    """Return whether the stream consists of responses."""
     return stream[:5] == b"HTTP/"
 
 
 def views(stream: bytes) -> tuple[str, ...]:
-    """Who may be reading the stream."""
+    """Return the views from which the stream can be read (see `SERVER`)."""
     return ("GET", "HEAD") if is_response(stream) else (SERVER,)

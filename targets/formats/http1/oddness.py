@@ -1,4 +1,4 @@
-"""What is odd about a word that is not what it must be, in few words."""
+"""Classifies how a word is malformed, so that different causes get different crash IDs."""
 
 from __future__ import annotations
 
@@ -21,5 +21,5 @@ _KINDS: Final[tuple[tuple[str, re.Pattern[bytes]], ...]] = (
 
 
 def oddness(word: bytes) -> str:
-    """The first of the kinds that fits; empty: another character that may not be there."""
+    """Return the first kind that matches `word`, or "" for any other invalid character."""
     return next((name for name, pattern in _KINDS if pattern.match(word)), "")

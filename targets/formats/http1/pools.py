@@ -1,4 +1,4 @@
-"""Words of HTTP/1 messages, ordinary and odd, by the place where they stand."""
+"""Ordinary and unusual words for each position in an HTTP/1 message."""
 
 from __future__ import annotations
 

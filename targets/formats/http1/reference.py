@@ -29,7 +29,7 @@ _CHANGING: Final = frozenset(b"sec-websocket-key1 http2-settings proxy-connectio
 
 
 class _Ended(Exception):
-    """Reading ends here: why, and the construct."""
+    """Stops parsing, and carries the kind of ending and the construct that caused it."""
 
     def __init__(self, end: End, reason: str) -> None:
         super().__init__(reason)
@@ -38,7 +38,7 @@ class _Ended(Exception):
 
 
 class Reader:
-    """The messages of one connection, seen by a server or by a client that sent `view`."""
+    """A parser of one connection, for a server or for a client that sent the method `view`."""
 
     def __init__(
         self, stream: bytes, view: str = SERVER, rules: Mapping[str, Rule] = RULES
@@ -50,7 +50,7 @@ class Reader:
         self._may = ""
 
     def read(self) -> Reading:
-        """Everything up to the first construct that must be refused, or left open."""
+        """Read messages up to the first construct that must be rejected or is unspecified."""
         messages: list[Message] = []
         while True:
             self._may = ""
@@ -65,10 +65,10 @@ class Reader:
                 return Reading(tuple(messages), "done")
 
     def note(self, construct: str, detail: str = "") -> None:
-        """Say that `construct` was met; ends reading if its rule says so.
+        """Record that `construct` occurred, and stop reading if its rule requires that.
 
-        `detail` belongs to the reason: two ways to write one construct wrongly are two bugs, and
-        may have a rule of its own.
+        `detail` becomes part of the reason, because two ways to misspell a construct are two bugs
+        and may have separate rules.
         """
         reason = f"{construct} ({detail})" if detail else construct
         rule = self._rules.get(reason, self._rules[construct])
@@ -78,11 +78,11 @@ class Reader:
             self._may = construct
 
     def missing(self, what: str) -> _Ended:
-        """What to raise where bytes are missing."""
+        """Return the exception to raise when the input ends inside `what`."""
         return _Ended("open", what)
 
     def line(self, what: str) -> bytes:
-        """The next line of a head, without its end."""
+        """Read the next line of a header section, without its line ending."""
         line = self._line(what)
         if b"\r" in line:
             self.note("bare CR in a line")
@@ -100,7 +100,7 @@ class Reader:
         return line
 
     def _words(self, what: str) -> list[bytes]:
-        """The words of a start line, which single spaces part: three, or two."""
+        """Read a start line and split it at single spaces into at most three words."""
         line = self._line(what)
         words = line.split(b" ", 2)
         strict = words[:2] if self._view else words
@@ -114,13 +114,13 @@ class Reader:
         return words
 
     def rest(self) -> bytes:
-        """All bytes up to the end of the stream."""
+        """Consume and return the rest of the stream."""
         data = self._stream[self._at :]
         self._at = len(self._stream)
         return data
 
     def take(self, size: int, what: str) -> bytes:
-        """The next `size` bytes."""
+        """Consume and return the next `size` bytes."""
         if len(self._stream) - self._at < size:
             raise self.missing(what)
         data = self._stream[self._at : self._at + size]
@@ -128,16 +128,16 @@ class Reader:
         return data
 
     def peek(self, size: int) -> bytes:
-        """The next `size` bytes, or what there is of them, without taking them."""
+        """Return up to `size` bytes without consuming them."""
         return self._stream[self._at : self._at + size]
 
     def find(self, needle: bytes) -> int:
-        """How far away `needle` is; negative: nowhere."""
+        """Return the distance to `needle`, or -1 if it does not occur."""
         at = self._stream.find(needle, self._at)
         return at - self._at if at >= 0 else -1
 
     def fields(self, what: str) -> Fields:
-        """Field lines up to the empty line."""
+        """Read field lines up to the empty line."""
         fields: Fields = []
         while line := self.line(what):
             if line[:1] in b" \t":
@@ -154,7 +154,7 @@ class Reader:
         return fields
 
     def trailers(self) -> Fields:
-        """Field lines up to the empty line, in the place of trailers."""
+        """Read the trailer fields up to the empty line."""
         if self._rules["malformed trailer"] == "ignore":
             end = 0 if self.peek(2) == b"\r\n" else self.find(b"\r\n\r\n") + 2
             if end == 1:
@@ -291,7 +291,7 @@ class Reader:
     def _request_body(self, start: tuple[bytes, ...], fields: Fields) -> tuple[bytes, bool]:
         names = {name for name, _ in fields}
         frame = framing.framing(self, start[2], fields, response=False)
-        tunnel = start[0].upper() == b"CONNECT"  # some take methods in any case
+        tunnel = start[0].upper() == b"CONNECT"  # some parsers ignore the case of methods
         if tunnel and frame.kind != "none":
             self.note("body of a CONNECT request")
         last = tunnel or b"upgrade" in names or framing.closes(start[2], fields)
@@ -309,7 +309,7 @@ class Reader:
                 self.note("odd framing where there is no body")
             return b"", switches or status[:1] != b"1"
         frame = framing.framing(self, version, fields, response=True)
-        # One request was sent, so what follows the final response is no message.
+        # Only one request was sent, so the bytes after the final response are not a message.
         return self.rest() if frame.kind in ("none", "until close") else self._body(frame), True
 
     def _body(self, frame: framing.Framing) -> bytes:
@@ -319,7 +319,7 @@ class Reader:
 
 
 def read(stream: bytes, view: str | None = None, rules: Mapping[str, Rule] = RULES) -> Reading:
-    """The messages of `stream`; `view` None: GET for responses, a server for requests."""
+    """Parse `stream`. By default, responses answer a GET and requests are read as by a server."""
     if view is None:
         view = "GET" if is_response(stream) else SERVER
     return Reader(stream, view, rules).read()

@@ -1,4 +1,4 @@
-"""What RFC 9110 and 9112 say of every construct that a message may hold wrongly, or oddly."""
+"""The rules of RFC 9110 and RFC 9112 for each invalid or unusual construct in a message."""
 
 from __future__ import annotations
 
@@ -7,9 +7,14 @@ from types import MappingProxyType
 from typing import Final, Literal
 
 Rule = Literal["bad", "may", "free", "take", "ignore"]
-"""bad: it must be refused. may: it may be refused, or read as the reference reads it. free: the
-RFC leaves more choices than these, so nothing is said from this message on. take: it must be read
-as the reference reads it. ignore: what the construct is in is dropped without a look at it."""
+"""The way in which a parser must treat a construct.
+
+- `bad`: it must be rejected.
+- `may`: it may be rejected, or parsed as the reference parses it.
+- `free`: the RFC leaves more choices, so nothing is checked from this message on.
+- `take`: it must be parsed as the reference parses it.
+- `ignore`: the part that contains the construct is dropped unexamined.
+"""
 
 RULES: Final[Mapping[str, Rule]] = MappingProxyType(
     {

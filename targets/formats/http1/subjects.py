@@ -1,4 +1,4 @@
-"""Adapters: HTTP/1 parsers as functions from chunks to messages."""
+"""Adapters that turn HTTP/1 parsers into functions from chunks to messages."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Script
 
 Fields = tuple[tuple[bytes, bytes], ...]
 MAX_BYTES: Final = 1 << 20
-"""Limits of heads and lines are no matter of this target: they are set above every input."""
+"""The size limit for headers and lines. It exceeds every input, because limits are not tested."""
 
 
 def reference_http1() -> Implementation:
-    """The farm's own reader."""
+    """Return the reference HTTP/1 parser."""
     return implementation(
         Parser(
             "http1-reference",
@@ -30,7 +30,7 @@ def reference_http1() -> Implementation:
 
 
 def h11() -> Implementation:
-    """The connection of h11, as a server and as a client."""
+    """Return the adapter for h11's `Connection`, as a server and as a client."""
     import h11 as package
 
     def read(chunks: Sequence[bytes], view: str) -> Reading:
@@ -80,10 +80,10 @@ def _ask(package: Any, connection: Any, method: str) -> None:
 
 
 def _next_cycle(package: Any, connection: Any) -> bool:
-    """Answer, and make the connection ready for a next request; False: it will take none."""
+    """Send a response and prepare for the next request. Return False if none is accepted."""
     if connection.our_state not in (package.IDLE, package.SEND_RESPONSE):
         return False
-    # A new one each time: old releases write into the events that they send.
+    # The response is created each time, because old releases modify the events that they send.
     connection.send(
         package.Response(status_code=200, headers=[("content-length", "0")], reason=b"OK")
     )
@@ -96,7 +96,7 @@ def _next_cycle(package: Any, connection: Any) -> bool:
 
 
 def waitress() -> Implementation:
-    """The request parser and the body receivers of waitress, driven as its channel does."""
+    """Return the adapter for waitress's request parser, driven as its channel drives it."""
     from waitress.adjustments import Adjustments
     from waitress.parser import HTTPRequestParser
 
@@ -131,7 +131,7 @@ def waitress() -> Implementation:
 
 
 class _Said(Exception):
-    """An error that is said by an object, not raised."""
+    """Wraps an error that waitress stores in an object instead of raising it."""
 
     def __init__(self, error: Any) -> None:
         super().__init__(f"{type(error).__name__} {error.body}")
@@ -150,7 +150,7 @@ def _waitress_message(parser: Any) -> Message:
 
 
 def gunicorn() -> Implementation:
-    """The request parser of gunicorn, written in Python, with the bodies read to their ends."""
+    """Return the adapter for gunicorn's Python request parser, which reads every body in full."""
     from gunicorn.config import Config
     from gunicorn.http import errors
     from gunicorn.http.parser import RequestParser
@@ -162,7 +162,7 @@ def gunicorn() -> Implementation:
     ):
         if name in settings.settings:
             settings.set(name, value)
-    # Not all of them have one base class in every release.
+    # In some releases the errors have no common base class.
     documented = tuple(
         error
         for error in vars(errors).values()
@@ -193,12 +193,12 @@ def gunicorn() -> Implementation:
 
 
 def _latin(text: str) -> bytes:
-    """Bytes of text that was decoded as Latin-1, and may have left it on the way to upper case."""
+    """Encode text as Latin-1, replacing characters that case conversion moved out of that range."""
     return text.encode("latin-1", "replace")
 
 
 def _is_short(body: bytes, request: Any) -> bool:
-    """Whether the input ended inside a body of known length: gunicorn then gives what there is."""
+    """Return whether the input ended inside a fixed-length body, which gunicorn returns in part."""
     if type(request.body.reader).__name__ != "LengthReader":
         return False
     lengths = [value for name, value in request.headers if name == "CONTENT-LENGTH"]
@@ -206,7 +206,7 @@ def _is_short(body: bytes, request: Any) -> bool:
 
 
 def aiohttp() -> Implementation:
-    """The parsers of aiohttp written in Python, set as its server and its client set them."""
+    """Return the adapter for aiohttp's Python parsers, configured as in its server and client."""
     return dataclasses.replace(_aiohttp_requests(), variants=(_aiohttp_responses(),))
 
 
@@ -247,16 +247,16 @@ def _aiohttp_responses() -> Implementation:
 
 
 def _aiohttp(name: str) -> Callable[..., Any]:
-    """A maker of parsers of this name, the ones written in Python."""
+    """Return a factory for the Python implementation of the parser class `name`."""
     import asyncio
 
     from aiohttp import http_parser
     from aiohttp.base_protocol import BaseProtocol
 
-    # Never run: whatever would need a loop that runs raises.
+    # This loop never runs, so any code that needs a running loop raises an error.
     kind: Any = asyncio.AbstractEventLoop
     loop: Any = kind.__new__(kind)
-    # Old releases have one name, which stands for the C parser where that is built.
+    # Old releases have only one name, which refers to the C parser if that is built.
     make = getattr(http_parser, f"{name}Py", None) or getattr(http_parser, name)
 
     def parser(**options: Any) -> Any:
@@ -274,7 +274,10 @@ def _aiohttp(name: str) -> Callable[..., Any]:
 
 
 def _aiohttp_reading(make: Callable[[], Any], chunks: Sequence[bytes], *, eof: bool) -> Reading:
-    """A refusal takes with it what came in the same chunk, so then the lines are fed alone."""
+    """Parse the chunks, and retry line by line after a rejection.
+
+    When aiohttp rejects a message, it also drops the valid messages in the same chunk.
+    """
     reading = _aiohttp_fed(make(), chunks, eof=eof)
     if reading.end != "bad":
         return reading
@@ -284,7 +287,7 @@ def _aiohttp_reading(make: Callable[[], Any], chunks: Sequence[bytes], *, eof: b
 
 
 def lines_of(chunk: bytes) -> list[bytes]:
-    """Each with its line feed. A carriage return alone ends none: many would be many chunks."""
+    """Split a chunk after each LF. A bare CR does not split it, as that would make many chunks."""
     *lines, rest = chunk.split(b"\n")
     return [line + b"\n" for line in lines] + [rest][: len(rest)]
 
@@ -317,7 +320,7 @@ def _aiohttp_fed(parser: Any, chunks: Sequence[bytes], *, eof: bool) -> Reading:
 
 
 def _named(error: BaseException) -> str:
-    """Texts of these errors are mostly what the peer sent."""
+    """Return only the error's class name, because its message mostly repeats the input."""
     return type(error).__name__
 
 
@@ -328,7 +331,7 @@ def _aiohttp_message(message: Any, payload: Any) -> Message:
         start = (_bytes(message.method).upper(), _bytes(message.path), version)
     else:
         start = (version, b"%03d" % message.code, _bytes(message.reason))
-    # What follows CONNECT is a tunnel, given as if it were a body.
+    # The bytes after CONNECT are a tunnel, which aiohttp delivers like a body.
     has_body = start[0] != b"CONNECT" and bool(getattr(payload, "total_bytes", 0))
     body = payload.read_nowait() if has_body else b""
     fields = tuple((bytes(name).lower(), bytes(value)) for name, value in message.raw_headers)

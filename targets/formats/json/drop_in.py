@@ -1,4 +1,4 @@
-"""Adapters of what stands in for the standard library's json: simplejson and python-rapidjson."""
+"""Adapters for two replacements of the standard `json` module: simplejson and python-rapidjson."""
 
 from __future__ import annotations
 
@@ -33,20 +33,20 @@ from fuzzfarm.targets.toolkit.deviations import Exemption
 
 
 def _toggled(module: Any, *, enabled: bool) -> Any:
-    """simplejson with its native parts on or off during each call."""
+    """Wrap simplejson so that its C speedups are enabled or disabled during each call."""
 
     def during(function: Callable[..., Any]) -> Callable[..., Any]:
         def call(value: Any, **options: Any) -> Any:
             module._toggle_speedups(enabled)
             try:
-                # With an option of its default value no cached coder is used.
+                # Passing an option, even with its default value, bypasses the cached coder.
                 return function(value, **options)
             finally:
                 module._toggle_speedups(True)
 
         return call
 
-    # A coder made beforehand keeps the parts that it was made with: hooks make new ones.
+    # An existing coder keeps the speedups that it was created with, so `cls` forces a new one.
     return types.SimpleNamespace(
         loads=during(lambda text: module.loads(text, cls=module.JSONDecoder, strict=True)),
         dumps=during(
@@ -60,7 +60,7 @@ def _fresh(module: Any) -> Any:
 
 
 def simplejson() -> Implementation:
-    """simplejson, which has most options of all."""
+    """Return the adapter for simplejson, with and without its C speedups."""
     module = importlib.import_module("simplejson")
     errors: Errors = (module.JSONDecodeError, RecursionError)
     refused: Errors = (ValueError, TypeError, RecursionError)
@@ -113,7 +113,7 @@ def simplejson() -> Implementation:
 
 
 def rapidjson() -> Implementation:
-    """python-rapidjson, without the extensions that its modes allow."""
+    """Return the adapter for python-rapidjson. Only its default mode is compared with the RFC."""
     module = importlib.import_module("rapidjson")
     errors: Errors = (module.JSONDecodeError, ValueError, RecursionError)
     refused: Errors = (ValueError, TypeError, OverflowError, RecursionError)
@@ -177,7 +177,7 @@ def rapidjson() -> Implementation:
 def _rapidjson_any_keys(
     module: Any, refused: Errors, given: tuple[dict[str, Any], ...]
 ) -> tuple[Implementation, ...]:
-    """Keys of other types, which a mode turns into text."""
+    """Return the variant whose mapping mode converts non-string keys to strings."""
     rules = Rules(keys=True, surrogates=False, names=str)
     written = encoders(module, refused, given, rules)
     name = "rapidjson with any keys"

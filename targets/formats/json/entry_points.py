@@ -1,4 +1,4 @@
-"""The same reader by another entry (text, buffers, files), which says what the usual one says."""
+"""Variants that call a parser with text, buffers or files and must give the usual result."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def entry_points(
     text: tuple[str, ...] = (),
     exemptions: tuple[Exemption, ...] = (),
 ) -> tuple[Implementation, ...]:
-    """A variant for each of `ways`; those named in `text` are given str, the others bytes."""
+    """Return a variant for each of `ways`. Those named in `text` receive str, the others bytes."""
     decode, normal = usual
     partner = Partner(f"{name} itself", _of_text(decode), normal, exemptions)
     return tuple(
@@ -42,7 +42,7 @@ def entry_points(
 
 
 def _of_text(decode: Decode) -> Decode:
-    """Of bytes that are no UTF-8 nothing is said: as text there are none."""
+    """Wrap `decode` to raise Silent for invalid UTF-8, which cannot be passed as text."""
 
     def read(data: bytes) -> object:
         _text_of(data, Silent())

@@ -1,4 +1,5 @@
-"""Makes and takes apart JSON: numbers at every edge, every escape, deep and broken documents."""
+"""Generates and tokenizes JSON, with boundary numbers, all escapes, and deep or broken
+documents."""
 
 from __future__ import annotations
 
@@ -123,7 +124,7 @@ def _space(draw: Draw) -> bytes:
 
 
 def string(draw: Draw) -> bytes:
-    """A string, seldom a broken one."""
+    """Generate a string, which is occasionally invalid."""
     if draw.chance(0.4):
         return b'"' + draw.choice(TEXTS) + b'"'
     parts = []
@@ -139,7 +140,7 @@ def string(draw: Draw) -> bytes:
 
 
 def number(draw: Draw) -> bytes:
-    """A number, an edge or made up."""
+    """Generate a boundary number or a random number, occasionally an invalid one."""
     if draw.chance(0.6):
         return draw.choice(NUMBERS)
     if draw.chance(0.05):
@@ -154,7 +155,7 @@ def number(draw: Draw) -> bytes:
 
 
 def value(draw: Draw, depth: int) -> bytes:
-    """A value; containers hold less the deeper they are."""
+    """Generate a value. Containers appear only up to `MAX_DEPTH`."""
     kind = draw.integer(0, 9 if depth < MAX_DEPTH else 5)
     if kind <= 1:
         return number(draw)
@@ -185,7 +186,7 @@ def _member(draw: Draw, depth: int, *, named: bool) -> bytes:
 
 
 def document(draw: Draw) -> bytes:
-    """One value, seldom with something around it."""
+    """Generate one value, occasionally with invalid bytes before or after it."""
     made = _space(draw) + value(draw, 0) + _space(draw)
     if draw.chance(0.02):
         made = draw.choice(BAD_SPACES) + made
@@ -195,7 +196,7 @@ def document(draw: Draw) -> bytes:
 
 
 def piece(draw: Draw) -> bytes:
-    """Something that stands within a document."""
+    """Generate a fragment to insert into a document."""
     kind = draw.integer(0, 9)
     if kind < 2:
         return draw.choice(
@@ -211,12 +212,12 @@ def piece(draw: Draw) -> bytes:
 
 
 def tokens(data: bytes) -> Tokens:
-    """Strings, numbers, words, brackets and space; they join to `data`, whatever it is."""
+    """Split any bytes into strings, numbers, words, brackets and whitespace."""
     return _TOKEN.findall(data)
 
 
 def unit(pieces: Tokens, at: int) -> int:
-    """Index behind the value that starts at a token."""
+    """Return the index of the first token after the value that starts at token `at`."""
     depth = 0
     while at < len(pieces):
         depth += (pieces[at] in (b"[", b"{")) - (pieces[at] in (b"]", b"}"))

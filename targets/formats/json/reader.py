@@ -1,4 +1,4 @@
-"""A strict reader of RFC 8259, without recursion: the second parser of every JSON subject."""
+"""A strict, non-recursive RFC 8259 parser, with which every JSON subject is compared."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ _WORDS: Final = ((b"true", True), (b"false", False), (b"null", None))
 
 
 class JsonError(ValueError):
-    """Not JSON. The text is one of few, with no input in it."""
+    """The input is not JSON. The message is a fixed text that contains no input."""
 
 
 class LongInteger(JsonError):
-    """JSON, but an integer of more digits than Python converts."""
+    """The input is valid JSON, but an integer has more digits than Python converts."""
 
 
 class _Reader:
@@ -36,14 +36,14 @@ class _Reader:
         self.at = 0
 
     def space(self) -> int:
-        """Skip white space; the byte there, or -1 at the end."""
+        """Skip whitespace and return the next byte, or -1 at the end of the input."""
         found = _SPACE.match(self.data, self.at)
         assert found is not None
         self.at = found.end()
         return self.data[self.at] if self.at < len(self.data) else -1
 
     def scalar(self, first: int) -> object:
-        """A string, a number or a word."""
+        """Read a string, a number, `true`, `false` or `null`."""
         if first == 34:
             return self.string()
         for word, value in _WORDS:
@@ -61,7 +61,7 @@ class _Reader:
         return float(found[0])
 
     def string(self) -> str:
-        """From quote to quote; surrogate pairs joined, lone ones kept."""
+        """Read a quoted string. Surrogate pairs are joined and lone surrogates are kept."""
         parts: list[str] = []
         self.at += 1
         while True:
@@ -78,7 +78,7 @@ class _Reader:
             parts.append(self.escape())
 
     def escape(self) -> str:
-        """One escape sequence."""
+        """Read one escape sequence."""
         letter = self.data[self.at + 1] if self.at + 1 < len(self.data) else -1
         if letter in _ESCAPES:
             self.at += 2
@@ -97,7 +97,7 @@ def _joined(text: str) -> str:
 
 
 def read(data: bytes) -> object:
-    """The value of a JSON document in UTF-8; of repeated names the last counts. JsonError."""
+    """Parse a UTF-8 JSON document, or raise JsonError. The last of duplicate names wins."""
     try:
         data.decode()
     except UnicodeDecodeError:

@@ -1,4 +1,4 @@
-"""Adapters: json of the standard library, orjson, ujson, simplejson and python-rapidjson."""
+"""Adapters for the standard `json` module, orjson and ujson, and helpers for all JSON subjects."""
 
 from __future__ import annotations
 
@@ -32,16 +32,16 @@ from fuzzfarm.targets.toolkit.deviations import Exemption
 Errors = tuple[type[BaseException], ...]
 _INFINITIES: Final = (leaf(math.inf)[1], leaf(-math.inf)[1])
 _SELDOM: Final = {-1: 500, -70_000: 500, 70_000: 20}
-"""Indents of which one is tried on one of so many values: some releases die of each of them."""
+"""Maps an indent to N, to try it on only one in N values, because it crashes some releases."""
 _MOST_BLANKS: Final = 2_000_000
-"""Indents are not tried on values of which they would make more bytes than these."""
+"""A large indent is skipped for a value if it could produce more bytes than this."""
 SURROGATE: Final = re.compile(rb"\\u[dD][89a-fA-F]")
 _CONSTANT: Final = re.compile(rb"NaN|Inf")
 _LONG: Final = re.compile(rb"[0-9]{19}")
 
 
 def strict(data: bytes) -> object:
-    """The farm's own reader."""
+    """Parse `data` with the strict reader, and raise Refused if it is not JSON."""
     try:
         return read(data)
     except JsonError as error:
@@ -53,7 +53,7 @@ def _no_constant(_name: str) -> object:
 
 
 def _written(data: bytes) -> object:
-    """What an encoder wrote: by the standard library, which is fast, then by the strict reader."""
+    """Parse an encoder's output with the fast standard library, or else with the strict reader."""
     try:
         return second.loads(data.decode(), parse_constant=_no_constant)
     except (ValueError, RecursionError):
@@ -61,7 +61,7 @@ def _written(data: bytes) -> object:
 
 
 def partner(*exemptions: Exemption) -> tuple[Partner, ...]:
-    """The strict reader, with what a subject documents to do otherwise."""
+    """Return the strict reader as a partner, with the subject's known deviations."""
     return (Partner("the strict reader", strict, flat, exemptions),)
 
 
@@ -73,7 +73,7 @@ def _accepts(pattern: re.Pattern[bytes]) -> Callable[[bytes, Outcome, Outcome], 
 
 
 def refuses(pattern: re.Pattern[bytes]) -> Callable[[bytes, Outcome, Outcome], bool]:
-    """Of an `Exemption`: the subject alone refuses inputs in which the pattern is found."""
+    """Return an `Exemption` test for inputs that match `pattern` and only the subject rejects."""
 
     def applies(data: bytes, mine: Outcome, theirs: Outcome) -> bool:
         return theirs.accepted and not mine.accepted and pattern.search(data) is not None
@@ -98,7 +98,7 @@ CONSTANTS: Final = Exemption(
 
 
 def _is_infinite(value: object) -> bool:
-    """Whether it holds a number beyond a double."""
+    """Return whether `value` contains a number outside the range of a double."""
     return any(
         (kind == "float" and held in _INFINITIES)
         or (isinstance(held, int) and held.bit_length() >= 1024)
@@ -127,7 +127,7 @@ LONG_INTEGERS: Final = Exemption(
 
 
 def decoder(loads: Callable[..., Any], errors: Errors, **options: Any) -> Decode:
-    """`loads` with options; its documented errors are refusals."""
+    """Wrap `loads` with options, and convert its documented errors to Refused."""
 
     def decode(data: bytes) -> object:
         try:
@@ -139,7 +139,7 @@ def decoder(loads: Callable[..., Any], errors: Errors, **options: Any) -> Decode
 
 
 def text_decoder(loads: Callable[..., Any], errors: Errors, **options: Any) -> Decode:
-    """For functions that take bytes in encodings which RFC 8259 has not."""
+    """Wrap `loads` to receive str, for parsers that accept bytes in encodings other than UTF-8."""
     return decoder(lambda data, **given: loads(data.decode(), **given), errors, **options)
 
 
@@ -163,13 +163,13 @@ def _encode(dumps: Callable[..., Any], errors: Errors, options: dict[str, Any]) 
 
 
 def _told(option: tuple[str, Any]) -> str:
-    """An option in the name of a crash, the same in every process."""
+    """Format an option for a crash key, identically in every process."""
     name, value = option
     return name if callable(value) else f"{name}={value!r}"
 
 
 def _opaque(value: object) -> Parts | None:
-    """Objects that say themselves what they are are not asked: they may fail."""
+    """Treat a `Hooked` object as a leaf, because calling its hooks may raise an error."""
     return (("object", ()), ()) if isinstance(value, Hooked) else None
 
 
@@ -179,14 +179,14 @@ def encoders(
     options: Iterable[dict[str, Any]],
     rules: Rules,
 ) -> dict[str, Encoder]:
-    """An encoder for each of `options` that this release has; it must write strict JSON."""
+    """Return an encoder for each of `options` that this release supports. Each must write JSON."""
     dumps, sorting = module.dumps, getattr(module, "OPT_SORT_KEYS", 0)
     in_order = expected(Rules(), is_sorted=True)
     found = {}
     for given in options:
         try:
             dumps("", **given)
-        except (TypeError, ValueError):  # of another release
+        except (TypeError, ValueError):  # this release lacks the option
             continue
         name = ", ".join(map(_told, given.items())) or "default"
         is_sorted = bool(given.get("sort_keys") or given.get("option", 0) & sorting)
@@ -199,7 +199,7 @@ def encoders(
 
 
 def json() -> Implementation:
-    """The standard library; RecursionError is its answer to deep nesting."""
+    """Return the adapter for the standard `json`, which raises RecursionError for deep nesting."""
     module = importlib.import_module("json")
     errors: Errors = (ValueError, RecursionError)
     given: tuple[dict[str, Any], ...] = (
@@ -224,7 +224,7 @@ def json() -> Implementation:
 
 
 def orjson() -> Implementation:
-    """orjson, with the options that change what is written."""
+    """Return the adapter for orjson, with the options that change its output."""
     module = importlib.import_module("orjson")
     flags = ("OPT_INDENT_2", "OPT_SORT_KEYS", "OPT_APPEND_NEWLINE", "OPT_STRICT_INTEGER")
     extra = getattr(module, "OPT_NON_STR_KEYS", 0)
@@ -267,12 +267,12 @@ def orjson() -> Implementation:
 
 
 def by_name(value: object) -> object:
-    """For encoders that ask what to write of an object that they do not know."""
+    """Return a replacement for an unsupported object. This is the encoders' `default` hook."""
     return [type(value).__name__, {"é": 1.5}]
 
 
 def ujson() -> Implementation:
-    """ujson; ValueError is what its decoder documents."""
+    """Return the adapter for ujson, whose decoder documents ValueError."""
     module = importlib.import_module("ujson")
     errors: Errors = (ValueError,)
     refused: Errors = (ValueError, TypeError, OverflowError)

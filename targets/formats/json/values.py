@@ -1,4 +1,4 @@
-"""Python values that JSON encoders document to take, and what JSON must make of them."""
+"""Generates values that JSON encoders support, and predicts what must be read back."""
 
 from __future__ import annotations
 
@@ -56,11 +56,11 @@ TEXTS: Final = (
 
 _DEPTHS: Final = (1, 2, 3, 10, 20, 100, 254, 255, 400)
 DEEP: Final = 100_000
-"""Levels at which a native encoder that recurses without limit leaves its stack."""
+"""A nesting depth at which a native encoder without a recursion limit overflows its stack."""
 
 
 class Colour(enum.Enum):
-    """Members of several types."""
+    """An enum with values of several types."""
 
     RED = 1
     GREEN = "green"
@@ -69,7 +69,7 @@ class Colour(enum.Enum):
 
 @dataclasses.dataclass
 class Point:
-    """With a default and with a field that is left out."""
+    """A dataclass with a default value and a private field that encoders omit."""
 
     x: object
     y: object = None
@@ -77,13 +77,13 @@ class Point:
 
 
 class Text(str):
-    """A subclass, which encoders write as a string."""
+    """A `str` subclass, which encoders must write as a string."""
 
     __slots__ = ()
 
 
 class Real(float):
-    """A subclass that prints itself otherwise."""
+    """A `float` subclass whose `repr` is not a number."""
 
     __slots__ = ()
 
@@ -94,7 +94,7 @@ class Real(float):
 
 
 class Whole(int):
-    """A subclass that prints itself otherwise."""
+    """An `int` subclass whose `repr` is not a number."""
 
     def __repr__(self) -> str:
         return "a whole number"
@@ -103,7 +103,10 @@ class Whole(int):
 
 
 class Hooked:
-    """What an encoder asks the object itself for; `answer` may be of a wrong type, or raised."""
+    """An object with a serialization hook.
+
+    The hook returns `answer`, or raises it if it is an error.
+    """
 
     def __init__(self, answer: object) -> None:
         self._answer = answer
@@ -115,22 +118,22 @@ class Hooked:
 
 
 class AsText(Hooked):
-    """As JSON text."""
+    """An object that provides its JSON text through `__json__`."""
 
     def __json__(self) -> Any:
         return self._say()
 
 
 class AsMapping(Hooked):
-    """As a dictionary."""
+    """An object that provides a dictionary through `toDict`."""
 
     def toDict(self) -> Any:
-        """The dictionary."""
+        """Return or raise the configured answer."""
         return self._say()
 
 
 class OddKey(Hooked):
-    """A key that is asked for its text."""
+    """A key that provides its text through `__str__`."""
 
     def __str__(self) -> Any:
         return self._say()
@@ -142,38 +145,38 @@ HOOKED: Final = (
     *(AsMapping(ValueError("no")), AsMapping({}), {OddKey(ValueError("no")): 1}, {OddKey(""): 1}),
     *({OddKey("k"): [1]}, {b"k": 1}, {b"\xff": 2}, b"a", b"\xff", object(), {object(): 1}, {1, 2}),
 )
-"""Objects that ujson documents to ask, and such as no encoder takes."""
+"""Objects with the hooks that ujson documents, and objects that no encoder supports."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Rules:
-    """What an encoder documents of values that are not JSON's own."""
+    """An encoder's documented handling of values that JSON lacks."""
 
     nan: object = Refused
-    """What NaN and the infinities become; Refused: the encoder refuses, or writes no JSON."""
+    """The replacement for NaN and infinities. Refused means that they are rejected or not JSON."""
     decimals: bool = False
     extras: bool = False
-    """Dates, UUIDs, enums and dataclasses."""
+    """Whether dates, UUIDs, enums and dataclasses are supported."""
     keys: bool = True
-    """Names that are no strings are turned into strings."""
+    """Whether non-string keys are converted to strings."""
     surrogates: bool = True
-    """Lone surrogates come back."""
+    """Whether lone surrogates survive a round trip."""
     integer_bits: int = 100_000
     names: Callable[[object], str] | None = None
-    """How names that are no strings are written, where it is not as the standard library does."""
+    """Converts a non-string key to a string, if the encoder differs from the standard library."""
     hooks: bool = False
-    """Objects that are asked for what to write, and that may fail."""
+    """Whether the encoder calls serialization hooks, which may fail."""
     text_from_bits: int = 100_000
-    """Integers of more bits are written as text."""
+    """Integers with more bits than this are written as strings."""
     floats_for_long: bool = False
-    """Integers of more bits come back as floats."""
+    """Whether integers with more than `integer_bits` bits are read back as floats."""
 
 
 def build(rules: Rules) -> Callable[[Draw], object]:
-    """A maker of values within `rules`, for `Implementation.build`."""
+    """Return a generator of values that follow `rules`, for `Implementation.build`."""
 
     def value(draw: Draw, depth: int = 0) -> object:
-        # The first bytes of a document are few different ones: several of them decide at the top.
+        # Documents start with few distinct bytes, so several bytes choose the top-level kind.
         kind = sum(draw.integer(0, 255) for _ in range(1 if depth else 4)) % (
             13 if depth < 4 else 6
         )
@@ -252,7 +255,7 @@ def _extra(draw: Draw, rules: Rules) -> object:
 
 
 def expected(rules: Rules, *, is_sorted: bool = False) -> Normal:
-    """What must be read back, under `rules`."""
+    """Return a function that computes the normal form that must be read back under `rules`."""
 
     def special(value: object) -> Parts | None:
         if isinstance(value, float) and not math.isfinite(value):

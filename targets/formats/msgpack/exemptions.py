@@ -1,4 +1,4 @@
-"""Where implementations of MessagePack may differ, and why."""
+"""The known deviations of MessagePack implementations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Makes and takes apart MessagePack: every type in every form, extensions, claims too big."""
+"""Generates and tokenizes MessagePack, with every type and form, extensions and wrong lengths."""
 
 from __future__ import annotations
 
@@ -51,7 +51,8 @@ _TIMES: Final = (
 
 
 def _sized(draw: Draw, forms: tuple[int, ...], size: int) -> bytes:
-    """A head for `size` in one of the forms of 1, 2 and 4 bytes that fit (or of 2 and 4)."""
+    """Encode a head for `size` in one of `forms`, whose lengths have 1, 2 and 4 (or 2 and 4)
+    bytes."""
     widths = (1, 2, 4)[-len(forms) :]
     fits = [pair for pair in zip(forms, widths, strict=True) if size < 1 << 8 * pair[1]]
     form, width = draw.choice(fits) if draw.chance(0.2) else fits[0]
@@ -139,13 +140,13 @@ _CONTAINERS: Final = (_array, _array, _map, _map, _extension, _text)
 
 
 def value(draw: Draw, depth: int) -> bytes:
-    """A value; containers hold less the deeper they are."""
+    """Generate a value. Containers appear only up to `MAX_DEPTH`."""
     makers = _LEAVES if depth >= MAX_DEPTH or draw.chance(0.25) else _CONTAINERS
     return draw.choice(makers)(draw, depth)
 
 
 def document(draw: Draw) -> bytes:
-    """A value, seldom several."""
+    """Generate a value, occasionally followed by more values."""
     made = value(draw, 0)
     while draw.chance(0.05):
         made += value(draw, 2)
@@ -153,7 +154,7 @@ def document(draw: Draw) -> bytes:
 
 
 def piece(draw: Draw) -> bytes:
-    """A small value, or a head without what it announces."""
+    """Generate a small value, or a head without its content."""
     if draw.chance(0.2):
         return draw.choice(
             (b"\x91", b"\x81", b"\x90", b"\x80", b"\xdd\xff\xff\xff\xff", b"\xc1", b"\xc7")
@@ -162,7 +163,7 @@ def piece(draw: Draw) -> bytes:
 
 
 def _size(data: bytes, at: int) -> int:
-    """Bytes of the value's head and payload, without what a container holds."""
+    """Return the size in bytes of a value's head and payload, without a container's children."""
     first = data[at]
     if 0xA0 <= first < 0xC0:
         return 1 + (first & 31)
@@ -178,7 +179,7 @@ def _size(data: bytes, at: int) -> int:
 
 
 def tokens(data: bytes) -> Tokens:
-    """Heads with their payloads; they join to `data`, whatever it is."""
+    """Split any bytes into heads, each with its payload. The tokens join to `data`."""
     pieces: Tokens = []
     at = 0
     while at < len(data):
@@ -189,7 +190,7 @@ def tokens(data: bytes) -> Tokens:
 
 
 def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """The content of the first text, and a text with another content."""
+    """Return the content of the first short string and a function that frames new content."""
     for token in tokens(data):
         if 0xA1 <= token[0] < 0xC0 and len(token) > 1:
             return token[1:], framed(b"\xdb")
@@ -197,7 +198,7 @@ def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
 
 
 def unit(pieces: Tokens, at: int) -> int:
-    """Index behind the value that starts at a token."""
+    """Return the index of the first token after the value that starts at token `at`."""
     need = 1
     while need > 0 and at < len(pieces):
         first = pieces[at][0]

@@ -1,4 +1,4 @@
-"""Further interfaces of msgpack that must say what `unpackb` and `Packer.pack` say."""
+"""Other msgpack interfaces, which must agree with `unpackb` and `Packer.pack`."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _LAST: Final = 253402300799
 _SECONDS: Final = (0, 1, -1, 2**32 - 1, 2**32, 2**34 - 1, 2**34, -(2**31), _LAST, -62135596800)
 _NANOSECONDS: Final = (0, 1, 999, 1000, 999_999, 1_000_000, 999_999_999, 500_000_000, 123_456_789)
 MOST_BITES: Final = 24
-"""Pieces of an input: what is not complete is read anew at each of them."""
+"""The approximate number of chunks per input. An incomplete value is parsed again for each."""
 _OPTIONS: Final[dict[str, Any]] = {"strict_map_key": False, "raw": False}
 
 
 def by_hand(unpacker: Unpacker, data: bytes) -> object:
-    """The outermost container read header by header, its members one by one."""
+    """Read the header of the outermost container, then unpack its members one by one."""
     reader = unpacker(**_OPTIONS)
     reader.feed(data)
     first = data[0] if data else 0xC1
@@ -40,7 +40,7 @@ def by_hand(unpacker: Unpacker, data: bytes) -> object:
 
 
 def in_bites(unpacker: Unpacker, data: bytes) -> object:
-    """Fed in a few pieces of one length, asked after each."""
+    """Feed `data` in chunks of equal size, and try to unpack a value after each chunk."""
     reader = unpacker(**_OPTIONS)
     out_of_data: Any = importlib.import_module("msgpack").OutOfData
     step = max(1, len(data) // MOST_BITES)
@@ -57,7 +57,7 @@ def in_bites(unpacker: Unpacker, data: bytes) -> object:
 
 
 def hooks(module: Any) -> dict[str, Any]:
-    """Options with hooks that change nothing."""
+    """Return unpacker options with hooks that do not change the result."""
     return {
         "list_hook": list,
         "object_pairs_hook": lambda pairs: dict(list(pairs)),
@@ -66,9 +66,9 @@ def hooks(module: Any) -> dict[str, Any]:
 
 
 def require_bytes_as_fed(unpacker: Unpacker, data: bytes) -> None:
-    """Violation when `read_bytes` gives other bytes than were fed, in any pieces.
+    """Raise Violation if `read_bytes` does not return exactly the bytes that were fed.
 
-    It is never asked for more than there is: what it does then is not documented.
+    It never requests more bytes than are available, because that case is undocumented.
     """
     draw = Recipe(data)
     reader, taken, asked = unpacker(), bytearray(), 0
@@ -87,7 +87,7 @@ def require_bytes_as_fed(unpacker: Unpacker, data: bytes) -> None:
 
 
 def require_same_moments(timestamp: Any, data: bytes) -> None:
-    """Violation when a `Timestamp` comes back as another from one of its forms."""
+    """Raise Violation if converting a `Timestamp` to another form and back changes it."""
     draw = Recipe(data)
     seconds, nanoseconds = draw.choice(_SECONDS), draw.choice(_NANOSECONDS)
     moment = timestamp(seconds, nanoseconds)
@@ -113,7 +113,7 @@ def require_same_moments(timestamp: Any, data: bytes) -> None:
 
 
 def in_pieces(packer: Any, value: object) -> bytes:
-    """The outermost container written header by header; Refused for any other value."""
+    """Pack the outermost container member by member. Raise Refused for any other value."""
     written: Any
     match value:
         case list():

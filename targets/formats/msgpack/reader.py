@@ -1,4 +1,4 @@
-"""A strict reader of the MessagePack specification, without recursion: the second parser."""
+"""A strict, non-recursive MessagePack parser, with which every MessagePack subject is compared."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from fuzzfarm.targets.formats.implementation import Silent
 
 
 class MsgpackError(ValueError):
-    """Not MessagePack. The text is one of few, with no input in it."""
+    """The input is not MessagePack. The message is a fixed text that contains no input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ext:
-    """An extension type; a timestamp is one with code -1."""
+    """An extension value. A timestamp has the code -1."""
 
     code: int
     data: bytes
@@ -48,14 +48,14 @@ class _Reader:
         return taken
 
     def head(self) -> tuple[int, int]:
-        """A first byte, and its argument: a number, a count or a length."""
+        """Read a first byte and its argument, which is a number, a count or a length."""
         first = self.take(1)[0]
         if first in _SIZES:
             return first, int.from_bytes(self.take(_SIZES[first]), "big")
         return first, 0
 
     def scalar(self, first: int, argument: int) -> object:
-        """What is no container."""
+        """Read a value that is not a container."""
         if first < 0x80:
             return first
         if first >= 0xE0:
@@ -90,7 +90,7 @@ class _Reader:
 
 
 def first(data: bytes, *, raw: bool = False) -> tuple[object, int]:
-    """The first value in `data`, and where it ends. MsgpackError."""
+    """Return the first value in `data` and its end offset, or raise MsgpackError."""
     reader = _Reader(data, raw=raw)
     stack: list[tuple[bool, int, list[object]]] = []
     while True:
@@ -122,7 +122,7 @@ def _mapped(items: list[object]) -> dict[object, object]:
 
 
 def read(data: bytes, *, raw: bool = False) -> object:
-    """The value that `data` is. MsgpackError."""
+    """Return the single value in `data`, or raise MsgpackError."""
     value, end = first(data, raw=raw)
     if end != len(data):
         raise MsgpackError("more behind the value")

@@ -1,4 +1,4 @@
-"""Adapter: ormsgpack, written in Rust."""
+"""The adapter for ormsgpack, which is written in Rust."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ KEYS: Final = Exemption(
 
 
 def ormsgpack() -> Implementation:
-    """ormsgpack, with keys of any type and extensions kept."""
+    """Return the adapter for ormsgpack, with non-string keys allowed and extensions kept."""
     module = importlib.import_module("ormsgpack")
     exemptions = (DEPTH, TIMESTAMPS, KEYS)
     errors: tuple[type[Exception], ...] = (module.MsgpackDecodeError,)

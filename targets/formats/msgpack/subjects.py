@@ -1,4 +1,4 @@
-"""Adapters: msgpack in C and in Python, and ormsgpack."""
+"""Adapters for the C and Python implementations of msgpack."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _EPOCH: Final = datetime.datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def strictly(decode: Callable[[bytes], object]) -> Decode:
-    """`decode`, whose `MsgpackError` is a refusal."""
+    """Wrap `decode` to convert `MsgpackError` to Refused."""
 
     def strict(data: bytes) -> object:
         try:
@@ -49,7 +49,7 @@ def strictly(decode: Callable[[bytes], object]) -> Decode:
 
 
 def _special(value: object) -> Parts | None:
-    """Extensions of each implementation; a timestamp is its seconds and nanoseconds."""
+    """Convert any implementation's extensions and timestamps to one form for `flat`."""
     held: Any = value
     name = type(value).__name__
     if isinstance(value, Ext | Held) or name == "ExtType":
@@ -63,7 +63,7 @@ def _special(value: object) -> Parts | None:
 
 
 def _instant(seconds: int, nanoseconds: int) -> Parts:
-    """As the shortest extension that holds it."""
+    """Represent a timestamp as the shortest extension that can hold it."""
     if not nanoseconds and 0 <= seconds < 1 << 32:
         return ("extension", (-1, struct.pack(">I", seconds))), ()
     if 0 <= seconds < 1 << 34:
@@ -72,12 +72,12 @@ def _instant(seconds: int, nanoseconds: int) -> Parts:
 
 
 def normal_of(value: object) -> object:
-    """A value as flat items."""
+    """Convert a value to flat items."""
     return flat(value, _special)
 
 
 def _read_normal(value: object) -> object:
-    """Timestamps in the shortest form, too."""
+    """Convert a value of the strict reader to flat items, with timestamps in the shortest form."""
 
     def special(held: object) -> Parts | None:
         if isinstance(held, Ext) and held.code == -1 and len(held.data) in (4, 8, 12):
@@ -94,7 +94,7 @@ def _read_normal(value: object) -> object:
 
 
 def _single(value: object) -> object:
-    """What is kept by floats of 32 bits."""
+    """Normalize a value with its floats rounded to 32 bits."""
 
     def special(held: object) -> Parts | None:
         if isinstance(held, float):
@@ -113,7 +113,7 @@ def _partner(*exemptions: Exemption, raw: bool = False) -> Partner:
 
 
 class _Stream:
-    """`Unpacker`, in chunks."""
+    """An `Unpacker` as a `Stream`."""
 
     def __init__(self, unpacker: Any, errors: tuple[type[Exception], ...]) -> None:
         self._unpacker = unpacker
@@ -141,17 +141,17 @@ class _Stream:
 
 
 class _Package:
-    """One implementation of msgpack: its three names and its errors."""
+    """One msgpack implementation: its `unpackb`, `Unpacker` and `Packer`, and its errors."""
 
     def __init__(self, name: str, unpackb: Any, unpacker: Any, packer: Any) -> None:
         self.name = name
         self._unpackb, self._unpacker, self._packer = unpackb, unpacker, packer
         exceptions = importlib.import_module("msgpack.exceptions")
-        # "Other exceptions can be raised during unpacking": of text, of limits, of key types.
+        # msgpack documents that "other exceptions can be raised": for text, limits and key types.
         self._errors: tuple[type[Exception], ...] = (exceptions.UnpackException, ValueError)
         self._refused: tuple[type[Exception], ...] = (ValueError, TypeError, OverflowError)
         if packer.__module__ == "msgpack.fallback":
-            # Its own limit of 1024 levels is a ValueError; the interpreter's comes before it.
+            # Python's recursion limit is reached before the packer's own limit of 1024 levels.
             self._refused = (*self._refused, RecursionError)
 
     def decoder(self, of: Callable[[bytes], object] = bytes, **options: Any) -> Decode:
@@ -163,7 +163,7 @@ class _Package:
             except self._errors as error:
                 raise refusal(error) from None
             except OverflowError as error:
-                if not options.get("timestamp"):  # a moment that the type asked for has not
+                if not options.get("timestamp"):  # the requested type cannot hold the timestamp
                     raise
                 raise refusal(error) from None
             except TypeError as error:
@@ -174,7 +174,7 @@ class _Package:
         return decode
 
     def _by(self, read: Callable[[Any, bytes], object]) -> Decode:
-        """Through another interface of the unpacker."""
+        """Return a decoder that calls `read` with the `Unpacker` class."""
 
         def decode(data: bytes) -> object:
             try:
@@ -205,7 +205,7 @@ class _Package:
         interfaces.require_same_moments(importlib.import_module("msgpack").Timestamp, data)
 
     def _from_file(self, data: bytes) -> object:
-        """Read in small steps from a file."""
+        """Unpack `data` from a file object with a small read size."""
         unpacker = self._unpacker(
             io.BytesIO(data), read_size=7, max_buffer_size=1 << 20, strict_map_key=False
         )
@@ -222,7 +222,7 @@ class _Package:
             raise refusal(error) from None
 
     def _skipped(self, data: bytes) -> object:
-        """Where the value ends, by skipping it."""
+        """Skip the first value and return its end offset."""
         unpacker = self._unpacker(strict_map_key=False)
         unpacker.feed(data)
         try:
@@ -249,18 +249,18 @@ class _Package:
                 keeps=keeps.get(name),
                 canonical=False,
             )
-        with contextlib.suppress(TypeError):  # a release without `datetime`
+        with contextlib.suppress(TypeError):  # this release has no `datetime` option
             found["in pieces"] = self._in_pieces()
         return found
 
     def _encode(self, refused: tuple[type[Exception], ...], options: dict[str, Any]) -> Encode:
         try:
             packer = self._packer(**options)
-        except TypeError:  # a release without `datetime`
+        except TypeError:  # this release has no `datetime` option
             packer = self._packer(**{k: v for k, v in options.items() if k != "datetime"})
 
         def encode(value: object) -> bytes:
-            """With a packer that has failed before, and whose failure must leave no trace."""
+            """Make the packer fail once, then pack `value`. The failure must leave no state."""
             with contextlib.suppress(TypeError):
                 packer.pack([1, "x", object()])
             if not options.get("autoreset", True):
@@ -274,7 +274,7 @@ class _Package:
         return encode
 
     def _interfaces(self, module: Any, twin: _Package | None) -> list[Implementation]:
-        """The same values by other interfaces, and under limits as the twin has them."""
+        """Return variants for the other interfaces, and one that compares limits with `twin`."""
         variants: list[Implementation] = []
         itself = Partner(f"{self.name} itself", self.decoder(), normal_of, (DEPTH, ITS_DEPTH))
         for name, decode in {
@@ -365,17 +365,17 @@ def _pure() -> _Package:
 
 
 def msgpack_c() -> Implementation:
-    """The native implementation, beside the pure one."""
+    """Return the C implementation, which is also compared with the Python implementation."""
     return _native().implementation(_pure(), native=True)
 
 
 def msgpack_pure() -> Implementation:
-    """The implementation in Python."""
+    """Return the Python implementation."""
     return _pure().implementation(None, native=False)
 
 
 class Held:
-    """An extension as ormsgpack's hook gets it; no class that it would write."""
+    """An extension as ormsgpack's hook receives it. ormsgpack cannot serialize this class."""
 
     __slots__ = ("code", "data")
 

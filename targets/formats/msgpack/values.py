@@ -1,4 +1,4 @@
-"""Python values that MessagePack packers document to take."""
+"""Generates Python values that MessagePack packers document as supported."""
 
 from __future__ import annotations
 
@@ -61,12 +61,15 @@ TEXTS: Final = (
     *("", "a", "é", "😀", "\0", "a" * 31, "a" * 32, "é" * 128, "b" * 255, "c" * 256, "é" * 16),
 )
 BIG: Final = (65535, 65536)
-"""Sizes that need four bytes, seldom tried: they take long."""
+"""The sizes at the boundary to four-byte lengths. They are slow, so they are rarely used."""
 UTC: Final = datetime.timezone.utc  # noqa: UP017 - as in the documentation of msgpack
 
 
 class Natives:
-    """Python values; the two classes of msgpack are parameters. None: the packer has none."""
+    """A generator of Python values.
+
+    `extension` and `timestamp` are None if the packer lacks them.
+    """
 
     def __init__(
         self, extension: Callable[..., Any] | None, timestamp: Any, *, odd_keys: bool
@@ -76,7 +79,7 @@ class Natives:
         self._odd_keys = odd_keys
 
     def value(self, draw: Draw, depth: int = 0) -> object:
-        """Any value; containers hold less the deeper they are."""
+        """Generate a value. Containers appear only up to a fixed depth."""
         kind = draw.integer(0, 11 if depth < 4 else 6)
         if kind <= 1:
             return draw.choice(INTEGERS)

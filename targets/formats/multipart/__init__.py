@@ -1,1 +1,1 @@
-"""Form bodies: multipart/form-data and URL-encoded pairs, with the Content-Type that names them."""
+"""Form bodies (multipart/form-data and URL-encoded pairs) with their Content-Type."""

@@ -1,4 +1,4 @@
-"""Adapter: the multipart reader of aiohttp, and what its server makes of a form."""
+"""The adapter for aiohttp's multipart reader, used as its server uses it for a form."""
 
 from __future__ import annotations
 
@@ -21,22 +21,22 @@ from fuzzfarm.targets.formats.multipart.forms import Form, split
 from fuzzfarm.targets.formats.multipart.subjects import cuts, in_items
 
 LIMIT_BYTES: Final = 1 << 30
-"""Limits are no matter of this target: they are set above every input."""
+"""The size limit. It exceeds every input, because limits are not tested."""
 STEP_BYTES: Final = 80
-"""Documented: steps are longer than a delimiter."""
+"""The size of each read. aiohttp documents that it must exceed the delimiter's length."""
 
 
 def aiohttp_forms() -> Implementation:
-    """`MultipartReader` over a stream that has ended, read part by part as the server does."""
+    """Return the adapter for `MultipartReader`, which reads a complete stream part by part."""
     import aiohttp
     from aiohttp.base_protocol import BaseProtocol
     from aiohttp.http_exceptions import HttpProcessingError
 
-    # Documented: ValueError for what is malformed, RuntimeError for an unknown coding.
+    # aiohttp documents ValueError for malformed input and RuntimeError for an unknown encoding.
     documented = (ValueError, RuntimeError, HttpProcessingError)
-    # It warns of every parameter that it drops.
+    # aiohttp warns about every parameter that it drops.
     warnings.filterwarnings("ignore", module="aiohttp.multipart")
-    # Never run: whatever would need a loop that runs raises.
+    # This loop never runs, so any code that needs a running loop raises an error.
     kind: Any = asyncio.AbstractEventLoop
     loop: Any = kind.__new__(kind)
     loop.get_debug = lambda: False
@@ -81,19 +81,19 @@ def aiohttp_forms() -> Implementation:
 
 
 class _Stream:
-    """The same in chunks, read when all are there."""
+    """A `Stream` that collects the chunks and parses them on `close`."""
 
     def __init__(self, read: Callable[..., Form]) -> None:
         self._read = read
         self._chunks: list[bytes] = []
 
     def feed(self, chunk: bytes) -> list[object]:
-        """Nothing yet."""
+        """Store the chunk and return no values."""
         self._chunks.append(chunk)
         return []
 
     def close(self) -> list[object]:
-        """The form."""
+        """Parse the stored chunks and return the form."""
         content_type, body = split(b"".join(self._chunks))
         skipped = sum(map(len, self._chunks)) - len(body)
         rest: list[bytes] = []
@@ -104,7 +104,7 @@ class _Stream:
 
 
 def _by_rfc(data: bytes) -> Form:
-    """Nothing is said of names that begin with a slash: aiohttp takes them for paths."""
+    """Parse with the reference. Raise Silent for a leading slash, as aiohttp sees a path there."""
     if not data.startswith(b"multipart/"):
         raise Silent
     form = reference.read(data)
@@ -116,10 +116,10 @@ def _by_rfc(data: bytes) -> Form:
 
 
 class _Headers(dict[str, str]):
-    """Header fields by their usual names."""
+    """A minimal replacement for aiohttp's header mapping."""
 
     def getall(self, name: str, default: object = ()) -> object:
-        """All values of that name."""
+        """Return all values of the field `name`."""
         return [self[name]] if name in self else default
 
 
@@ -151,7 +151,7 @@ def _utf8(text: str) -> bytes:
 
 
 def _run(work: Coroutine[Any, Any, object]) -> object:
-    """The result of what never has to wait; AssertionError when it would wait for ever."""
+    """Run a coroutine that needs no event loop. Raise AssertionError if it never finishes."""
     try:
         for _ in range(1_000_000):
             work.send(None)

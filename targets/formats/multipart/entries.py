@@ -1,4 +1,4 @@
-"""Subjects that read forms, for the target's table; nothing here imports them."""
+"""Declares the subjects that parse forms, without importing their packages."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
         adapter=f"{_ADAPTERS}:python_multipart",
         summary="the streaming form parser of python-multipart, and its parser of parameters",
         package="python-multipart",
-        # One name before 0.0.13, the other since.
+        # The module is `multipart` before 0.0.13 and `python_multipart` in later releases.
         instrument=("multipart", "python_multipart"),
         requires=("python-multipart>=0.0.5",),
         inputs=FORMS,

@@ -1,4 +1,4 @@
-"""Forms as plain data, and how an input holds one."""
+"""Represents forms as plain data, and splits an input into Content-Type and body."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ import dataclasses
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Form:
-    """What a form holds, in order: fields with their values, files with their names and contents.
+    """A parsed form: (name, value) fields and (name, file name, content) files.
 
-    Each implementation keeps the order within the two, and not all between them.
+    They are separate because every implementation keeps the order within each group, but not all
+    keep the order between the groups.
     """
 
     fields: tuple[tuple[bytes, bytes], ...]
@@ -17,6 +18,6 @@ class Form:
 
 
 def split(data: bytes) -> tuple[bytes, bytes]:
-    """The value of Content-Type, which is the first line of an input, and the body."""
+    """Return the Content-Type value, which is the first line of an input, and the body."""
     content_type, _, body = data.partition(b"\n")
     return content_type.removesuffix(b"\r"), body

@@ -1,4 +1,4 @@
-"""Form bodies as a grammar: mostly right, with odd delimiters, headers and parameters between."""
+"""A grammar of mostly valid form bodies, with some unusual delimiters, headers and parameters."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ _EVERYTHING: Final[Words] = (
 
 
 def form(draw: Draw) -> bytes:
-    """An input: the value of Content-Type, a line end, and a body."""
+    """Generate an input: a Content-Type value, a line ending and a body."""
     shape = draw.integer(0, 19)
     if shape < 3:
         body = draw.choice((b"&", b"&", b"&", b";")).join(
@@ -144,7 +144,7 @@ def _file(draw: Draw) -> bytes | None:
 
 
 def tokens(data: bytes) -> list[bytes]:
-    """Words, line ends and single bytes."""
+    """Split `data` into words, line endings and single bytes."""
     return _PIECES.findall(data)
 
 

@@ -1,4 +1,4 @@
-"""Parameters of header fields as a grammar: `; name="value"` in every spelling."""
+"""A grammar of header parameters such as `; name="value"`, in valid and invalid spellings."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _SEPARATORS: Final[Words] = (
 
 
 def parameters(draw: Draw, first: bytes = b"", second: bytes | None = None) -> bytes:
-    """Zero to four of them, with the ones of these names at the beginning."""
+    """Generate the parameters named `first` and `second`, if given, and up to four more."""
     text = b""
     if first:
         text += b"; " + first + b"=" + _value(draw, first)

@@ -1,6 +1,7 @@
-"""A strict reader of forms, from RFC 2046, RFC 7578 and the URL standard.
+"""A strict form parser that follows RFC 2046, RFC 7578 and the URL standard.
 
-It says nothing (`Silent`) of what these leave open: many readers take more, each in its own way.
+It raises `Silent` for anything that these leave open, because parsers are lenient in different
+ways.
 """
 
 from __future__ import annotations
@@ -26,10 +27,10 @@ _IE_PATH: Final = re.compile(rb".:\\|\\\\")
 
 
 def read(data: bytes, *, decoded: bool = True, plain_name_wins: bool = False) -> Form:
-    """The form of an input. Silent where it is not plainly one.
+    """Parse the form in `data`. Raise Silent if it is not a plain, unambiguous form.
 
-    `decoded`: URL-encoded pairs are decoded. `plain_name_wins`: `filename*` beside `filename` is
-    ignored, as RFC 7578 section 4.2 wants; else nothing is said of it.
+    With `decoded`, URL-encoded pairs are decoded. With `plain_name_wins`, `filename*` is ignored if
+    `filename` is also present, as RFC 7578 section 4.2 requires. Otherwise it raises Silent.
     """
     content_type, body = split(data)
     if content_type == b"application/x-www-form-urlencoded":
@@ -80,7 +81,7 @@ def _parts(boundary: bytes, body: bytes, plain_name_wins: bool) -> Form:
 
 
 def _names(lines: list[bytes], plain_name_wins: bool) -> tuple[bytes, bytes | None]:
-    """The name of a part, and that of its file."""
+    """Return the field name and the file name from the header lines of a part."""
     seen: dict[bytes, bytes] = {}
     for line in lines:
         found = _NAME.fullmatch(line)
@@ -116,7 +117,7 @@ def _names(lines: list[bytes], plain_name_wins: bool) -> tuple[bytes, bytes | No
 
 
 def _require_text(data: bytes) -> None:
-    """Silent for bytes that are no UTF-8: what becomes of them is each reader's own."""
+    """Raise Silent for invalid UTF-8, which each parser may handle in its own way."""
     try:
         data.decode()
     except UnicodeDecodeError:

@@ -1,4 +1,4 @@
-"""Adapters: form parsers as functions from an input to a `Form`, whole and in chunks."""
+"""Adapters for form parsers, which parse an input whole or in chunks."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from fuzzfarm.targets.toolkit.deviations import Exemption
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_BYTES: Final = 1 << 30
-"""Limits are no matter of this target: they are set above every input."""
+"""The size limit. It exceeds every input, because limits are not tested."""
 Feed = Callable[[bytes], None]
-"""Gives a chunk of the body; an empty one ends it."""
+"""A function that passes a chunk of the body to a parser. An empty chunk ends the body."""
 
 
 class FormStream:
-    """A parser that is made when the first line is complete, and then given the body in chunks."""
+    """A `Stream` that creates its parser after the Content-Type line, then feeds it the body."""
 
     def __init__(self, start: Callable[[bytes, Callable[[object], None]], Feed]) -> None:
         self._start = start
@@ -39,7 +39,7 @@ class FormStream:
         self._events: list[object] = []
 
     def feed(self, chunk: bytes) -> list[object]:
-        """Nothing: everything is given at the end, when parts that came in pieces are whole."""
+        """Feed a chunk. Events are returned only by `close`, when split parts are complete."""
         if self._feed is None:
             self._head += chunk
             if b"\n" not in self._head:
@@ -51,14 +51,14 @@ class FormStream:
         return []
 
     def close(self) -> list[object]:
-        """All events."""
+        """End the body and return all events."""
         if self._feed is not None:
             self._feed(b"")
         return self._events
 
 
 def reference_forms() -> Implementation:
-    """The farm's own reader."""
+    """Return the reference form parser."""
     return Implementation(
         name="multipart-reference",
         decode=_silent_is_refused,
@@ -78,7 +78,7 @@ def _silent_is_refused(data: bytes) -> object:
 
 
 def in_items(value: object) -> object:
-    """A form as items, so that a difference has the name of what differs."""
+    """Convert a form to labelled items, so that a violation names the part that differs."""
     form = cast("Form", value)
     items: list[tuple[str, object]] = []
     for name, content in form.fields:
@@ -89,28 +89,28 @@ def in_items(value: object) -> object:
 
 
 def cuts(data: bytes) -> list[int]:
-    """Anywhere that a line, word or quoted text begins or ends."""
+    """Return the offsets at which lines, words and quoted strings begin and end."""
     return [found.start() for found in re.finditer(rb"\r\n|[ :;,=\"\\&%+]|(?<=\n)|\b", data)]
 
 
 class _Records(logging.Handler):
-    """Counts what a parser writes to its log."""
+    """A log handler that counts a parser's records."""
 
     def __init__(self) -> None:
         super().__init__()
         self.count = 0
 
     def emit(self, _record: logging.LogRecord) -> None:
-        """Count it."""
+        """Count the record."""
         self.count += 1
 
 
 def python_multipart() -> Implementation:
-    """The form parser of python-multipart, with the header parser before it."""
+    """Return the adapter for python-multipart's header parser and form parser."""
     try:
         import python_multipart as package
         from python_multipart import exceptions, multipart
-    except ImportError:  # the name before 0.0.13
+    except ImportError:  # the module's name before 0.0.13
         import multipart as package
         from multipart import exceptions, multipart
 
@@ -155,7 +155,7 @@ def python_multipart() -> Implementation:
 def _start_python_multipart(
     package: Any, content_type: bytes, give: Callable[[object], None]
 ) -> Feed:
-    """A parser that gives each field and file; fed with no bytes at the end."""
+    """Create a parser that passes each field and file to `give`, and return its `Feed`."""
 
     def on_field(field: Any) -> None:
         give(("field", bytes(field.field_name or b""), bytes(field.value or b"")))
@@ -185,13 +185,13 @@ def _start_python_multipart(
 
 
 CHUNK_BYTES: Final = 64
-"""Chunks in which bodies are fed where time is measured: what starts over at each one shows."""
+"""The chunk size for timing. Small chunks expose a parser that starts over for each chunk."""
 
 
 def _whole_and_cut(
     decode: Callable[[bytes], object], stream: Callable[[], FormStream], data: bytes
 ) -> None:
-    """All the work that an input makes, in one piece and in small ones; errors are refusals."""
+    """Parse `data` whole and then in small chunks. Documented errors raise Refused."""
     with contextlib.suppress(Refused):
         decode(data)
     cut = stream()
@@ -211,7 +211,7 @@ def _run(start: Any, documented: Any, data: bytes) -> list[object]:
 
 
 def _refusing(start: Any, documented: Any) -> Callable[[bytes, Callable[[object], None]], Feed]:
-    """`start` whose documented errors, also those of what it returns, are refusals."""
+    """Wrap `start` and the `Feed` that it returns to convert documented errors to Refused."""
 
     def wrapped(content_type: bytes, give: Callable[[object], None]) -> Feed:
         def feed(chunk: bytes) -> None:
@@ -245,7 +245,7 @@ _OWN_NAMES: Final = Exemption(
 
 
 def defnull_multipart() -> Implementation:
-    """The package multipart: its WSGI function, and its push parser in chunks."""
+    """Return the adapter for the `multipart` package: its WSGI function and its push parser."""
     import multipart
 
     documented: tuple[type[Exception], ...] = (multipart.MultipartError,)
@@ -314,10 +314,10 @@ def _utf8(text: str | bytes | None) -> bytes:
 
 
 class _Joined(FormStream):
-    """As a stream of forms, with data that came in several pieces joined."""
+    """A `FormStream` that joins consecutive data events."""
 
     def close(self) -> list[object]:
-        """All events, with pieces of data in a row made one."""
+        """Return all events, with consecutive data events joined."""
         joined: list[object] = []
         for event in super().close():
             if isinstance(event, bytes) and joined and isinstance(joined[-1], bytes):
@@ -328,7 +328,7 @@ class _Joined(FormStream):
 
 
 def werkzeug_forms() -> Implementation:
-    """The form parser of werkzeug, and its decoder without input and output in chunks."""
+    """Return the adapter for werkzeug's form parser and its incremental sans-I/O decoder."""
     from werkzeug import exceptions, formparser, http
     from werkzeug.sansio import multipart
 
@@ -385,12 +385,12 @@ def werkzeug_forms() -> Implementation:
 
 
 def _in_memory(*_: object, **__: object) -> io.BytesIO:
-    """Where the content of a file goes: nowhere that must be closed when a form is refused."""
+    """Return a buffer for an uploaded file. It needs no closing when the form is rejected."""
     return io.BytesIO()
 
 
 def _in_order_of_names(value: object) -> object:
-    """A form whose fields of one name are together, as a MultiDict keeps them."""
+    """Normalize a form with its fields sorted by name, as a MultiDict groups equal names."""
     form = cast("Form", value)
     return in_items(
         Form(

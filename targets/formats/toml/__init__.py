@@ -1,1 +1,1 @@
-"""TOML 1.0: tomlkit, tomli, rtoml, and tomllib of the standard library as second parser."""
+"""TOML: tomlkit, tomli, rtoml, and the standard `tomllib`, which is also the second parser."""

@@ -1,4 +1,4 @@
-"""Edits of a tomlkit document: what is written after one is TOML, and means what was edited."""
+"""Checks that an edited tomlkit document is written as valid TOML with the edited value."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 Path = tuple[Any, ...]
 Edit = Callable[[Any, Any], None]
-"""Changes the container that holds a key, in a document as in plain dictionaries."""
+"""Edits the container that holds a key. It works on tomlkit documents and on plain dictionaries."""
 MAX_EDITS: Final = 5
-"""Edits of one document; each parses it again."""
+"""The number of edits tried per document. Each edit parses the document again."""
 ABSENT: Final = (KeyError, IndexError)
 _LINE_END: Final = re.compile(r"\r+\n")
 
@@ -39,7 +39,7 @@ def _replace_by_array(container: Any, key: Any) -> None:
 
 
 def _fresh(container: list[Any]) -> Any:
-    """A new item that fits: an array of tables takes tables only."""
+    """Return a new item that suits the container. An array of tables accepts only tables."""
     return {"n": 1} if container and isinstance(container[0], dict) else 9
 
 
@@ -58,7 +58,7 @@ def _add_table(container: Any, _key: Any) -> None:
 
 
 def _again(container: Any, key: Any) -> None:
-    """Remove it and put another in its place."""
+    """Delete the item and insert a new item at the same key or index."""
     fresh = _fresh(container) if isinstance(container, list) else 5
     del container[key]
     if isinstance(container, list):
@@ -82,7 +82,7 @@ def _set_default(container: Any, _key: Any) -> None:
 
 
 def _move(container: Any, key: Any) -> None:
-    """Take it out and put it back at the end, under another name in a table."""
+    """Remove the item and append it again. In a table it gets a new key."""
     item = container.pop(key)
     if isinstance(container, list):
         container.append(item)
@@ -91,7 +91,7 @@ def _move(container: Any, key: Any) -> None:
 
 
 def _put_copy(container: Any, key: Any) -> None:
-    """Put a copy in its place: the copy is written as the original is."""
+    """Replace the item with a deep copy, which must be written like the original."""
     container[key] = copy.deepcopy(container[key])
 
 
@@ -100,7 +100,7 @@ def _same_again(container: Any, key: Any) -> None:
 
 
 def _clear(container: Any, key: Any) -> None:
-    """Empty what is there, then add to it."""
+    """Clear the item and add a new entry to it. For a scalar, add to its container instead."""
     held = container[key]
     if isinstance(held, list):
         fresh = _fresh(held)
@@ -118,7 +118,7 @@ def _replace_by_tables(container: Any, key: Any) -> None:
 
 
 def _grow(container: Any, key: Any) -> None:
-    """Several new items in a row, some at the front."""
+    """Add several entries to the item and delete one. Replace a scalar instead."""
     held = container[key]
     if isinstance(held, list):
         for _ in range(3):
@@ -163,10 +163,10 @@ EDITS: Final[tuple[Edit, ...]] = (
 def check(
     text: str, parse: Callable[[str], Any], read: Callable[[str], Any], errors: tuple[Any, ...]
 ) -> None:
-    """Violation when an edited document is no TOML, or another than the edited value.
+    """Raise Violation if an edited document is invalid TOML or has the wrong value.
 
-    `parse` gives a document that can be edited and whose `as_string` writes it; `read` is a second
-    parser, whose `errors` are its refusals.
+    `parse` returns an editable document with an `as_string` method. `read` is a second parser,
+    which rejects input by raising one of `errors`.
     """
     value = read(text)
     paths = list(_paths(value, ()))
@@ -193,11 +193,11 @@ def check(
 
 
 _NO_TABLES: Final = (_replace, _replace_by_array, _replace_by_tables)
-"""What these put in the place of a table is none."""
+"""The edits that replace an item with something other than a table."""
 
 
 def require_same_copy(document: Any) -> None:
-    """A copy, also one that was pickled, is written as the document is."""
+    """Raise Violation if a copied or pickled document is not written like the original."""
     written = document.as_string()
     for how, copied in (
         ("copy", copy.copy(document)),
@@ -231,7 +231,7 @@ def _require(document: Any, model: Any, name: str, reader: tuple[Any, tuple[Any,
         raise Violation(
             f"roundtrip: tomlkit has keys that it has not ({name})", f"{list(document)[:9]}"
         )
-    if not hasattr(document, "unwrap"):  # before 0.11
+    if not hasattr(document, "unwrap"):  # releases before 0.11
         return
     held = difference(_normal(document.unwrap()), _normal(model))
     if held is not None:
@@ -246,10 +246,10 @@ def _normal(value: Any) -> object:
 
 
 def line_ends(value: object) -> Parts | None:
-    """TOML lets a parser normalize the line ends in texts; tomllib does.
+    """Normalize line endings in a string, as TOML allows and tomllib does.
 
-    An escaped carriage return may stand before such a line end. Which of the two a parser has
-    dropped cannot be seen in the text, so all of them before a line feed go.
+    An escaped CR may precede a line ending. The string does not show which of the two a parser
+    dropped, so every CR before an LF is removed.
     """
     if isinstance(value, str) and "\r\n" in value:
         return ("text", _LINE_END.sub("\n", value)), ()
@@ -257,7 +257,7 @@ def line_ends(value: object) -> Parts | None:
 
 
 def _described(holder: Any, key: Any) -> str:
-    """The classes of an item and of what holds it, and how its key is written."""
+    """Describe the classes of an item and its container, and the style of its key."""
     item = holder[key]
     style = " of a super table" if callable(getattr(item, "is_super_table", None)) else ""
     if style and not item.is_super_table():
@@ -269,7 +269,7 @@ def _described(holder: Any, key: Any) -> str:
 
 
 def in_order(value: Any) -> Any:
-    """Order is a matter of style in TOML, edits may move tables, and empty ones may go."""
+    """Sort keys and drop empty tables, because edits may move tables and remove empty tables."""
     if isinstance(value, dict):
         held = {str(key): in_order(value[key]) for key in sorted(value)}
         return {key: item for key, item in held.items() if item != {}}

@@ -1,4 +1,4 @@
-"""Makes and takes apart TOML 1.0: all kinds of keys, values, tables, comments; and broken ones."""
+"""Generates and tokenizes TOML 1.0, with valid and invalid keys, values, tables and comments."""
 
 from __future__ import annotations
 
@@ -185,7 +185,7 @@ _TOKEN: Final = re.compile(
 
 
 def _key(draw: Draw) -> bytes:
-    """A key, at times a dotted one."""
+    """Generate a key, which is sometimes dotted."""
     if draw.chance(0.02):
         return draw.choice(BAD_KEYS)
     parts = [draw.choice(KEYS[:6] if draw.chance(0.7) else KEYS)]
@@ -200,7 +200,7 @@ def _space(draw: Draw, often: float = 0.1) -> bytes:
 
 
 def _gap(draw: Draw) -> bytes:
-    """What may stand between the items of an array."""
+    """Generate the whitespace and comments between the items of an array."""
     if draw.chance(0.7):
         return _space(draw, 0.3)
     parts = [_space(draw)]
@@ -228,7 +228,7 @@ def _string(draw: Draw) -> bytes:
 
 
 def value(draw: Draw, depth: int = 0) -> bytes:
-    """A value of any type."""
+    """Generate a value of any type."""
     kind = draw.integer(0, 9 if depth < MAX_DEPTH else 6)
     if kind <= 2:
         return draw.choice(SCALARS)
@@ -259,7 +259,7 @@ def _inline(draw: Draw, depth: int) -> bytes:
 
 
 def _line(draw: Draw) -> bytes:
-    """A pair, a header, a comment or nothing, without the line end."""
+    """Generate a key-value pair, a table header, a comment or an empty line, without its ending."""
     kind = draw.integer(0, 9)
     comment = b""
     if draw.chance(0.15):
@@ -277,7 +277,7 @@ def _line(draw: Draw) -> bytes:
 
 
 def document(draw: Draw) -> bytes:
-    """Some lines; one kind of line end."""
+    """Generate several lines that all use the same line ending."""
     end = b"\n" if not draw.chance(0.1) else b"\r\n"
     lines = [_line(draw) for _ in range(some(draw, 1, 9))]
     made = end.join(lines)
@@ -289,7 +289,7 @@ def document(draw: Draw) -> bytes:
 
 
 def piece(draw: Draw) -> bytes:
-    """Something that stands within a document."""
+    """Generate a fragment to insert into a document."""
     kind = draw.integer(0, 11)
     if kind == 0:
         return draw.choice(
@@ -309,12 +309,12 @@ def piece(draw: Draw) -> bytes:
 
 
 def tokens(data: bytes) -> Tokens:
-    """Strings, words, brackets, comments, space; they join to `data`, whatever it is."""
+    """Split any bytes into strings, words, brackets, comments and whitespace."""
     return _TOKEN.findall(data)
 
 
 def unit(pieces: Tokens, at: int) -> int:
-    """Index behind the value, the header or the line that starts at a token."""
+    """Return the index of the first token after the value, header or line that starts at `at`."""
     if pieces[at] in (b"[", b"{", b"[["):
         depth = 0
         while at < len(pieces):

@@ -1,4 +1,4 @@
-"""Adapters: tomlkit, tomllib of the standard library, tomli and rtoml."""
+"""Adapters for tomlkit, the standard `tomllib`, tomli and rtoml."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _normal(value: object) -> object:
 
 
 def _unordered(value: object) -> object:
-    """Order of keys means nothing in TOML, and rtoml keeps another one."""
+    """Normalize a value with sorted keys. TOML ignores key order, and rtoml changes it."""
 
     def special(held: object) -> Parts | None:
         if isinstance(held, dict):
@@ -72,7 +72,7 @@ def _at_a_limit(_data: bytes, mine: Outcome, theirs: Outcome) -> bool:
 
 
 def _beyond(levels: int, *words: str) -> Callable[[bytes, Outcome, Outcome], bool]:
-    """Whether the subject named its limit, and what the other one read is indeed as deep."""
+    """Return a test that the subject reported its depth limit and the value really exceeds it."""
 
     def applies(_data: bytes, mine: Outcome, theirs: Outcome) -> bool:
         if not any(word in (mine.refused or "") for word in words):
@@ -120,7 +120,7 @@ FLOATS: Final = Exemption(
 
 
 def _partners(loads: Callable[[str], Any]) -> tuple[Partner, ...]:
-    """tomllib; or, beside what reads TOML 1.1, tomli, if that is there and does, too."""
+    """Return the second parser: tomli if both it and the subject read TOML 1.1, or else tomllib."""
     try:
         loads("a = {\n}")
     except ValueError:
@@ -140,7 +140,8 @@ def _partners(loads: Callable[[str], Any]) -> tuple[Partner, ...]:
 
 
 def _plain(value: object) -> Parts | None:
-    """tomlkit's items are subclasses of Python's types, but for booleans and null."""
+    """Normalize tomlkit's strings, and unwrap `Bool` and `Null`, which subclass no built-in
+    type."""
     if isinstance(value, str):
         return line_ends(value)
     if type(value).__name__ in ("Bool", "Null"):
@@ -150,10 +151,10 @@ def _plain(value: object) -> Parts | None:
 
 
 def tomlkit() -> Implementation:
-    """tomlkit: reads, keeps style, and is edited."""
+    """Return the adapter for tomlkit, which parses, edits and writes with the style preserved."""
     module = importlib.import_module("tomlkit")
     errors: Errors = (importlib.import_module("tomlkit.exceptions").ParseError,)
-    # Documented in `tomlkit.exceptions` as errors of parsing, but not all derive from ParseError.
+    # `tomlkit.exceptions` documents parse errors that do not derive from ParseError.
     errors += (importlib.import_module("tomlkit.exceptions").TOMLKitError,)
     decode = _reader(module.parse, errors)
 
@@ -205,7 +206,7 @@ def tomlkit() -> Implementation:
 
 
 def _in_any_order() -> Callable[[object], object]:
-    """Tables may be moved behind plain values."""
+    """Return a normalizer that ignores key order, as encoders may move tables after values."""
 
     def ordered(value: object) -> object:
         held: Any = value
@@ -215,7 +216,7 @@ def _in_any_order() -> Callable[[object], object]:
 
 
 def _accepted(data: bytes) -> str | None:
-    """The text, if the second parser accepts it."""
+    """Return the input as text if the second parser accepts it, or else None."""
     try:
         _second(data)
     except Refused:
@@ -224,7 +225,7 @@ def _accepted(data: bytes) -> str | None:
 
 
 def tomllib() -> Implementation:
-    """The standard library; ValueError (TOMLDecodeError), and RecursionError for deep nesting."""
+    """Return the adapter for `tomllib`, which raises RecursionError for deep nesting."""
     return Implementation(
         name="tomllib",
         decode=_reader(second.loads, (second.TOMLDecodeError, RecursionError)),
@@ -235,7 +236,7 @@ def tomllib() -> Implementation:
 
 
 def tomli() -> Implementation:
-    """tomli, which tomllib came from."""
+    """Return the adapter for tomli, from which `tomllib` is derived."""
     module = importlib.import_module("tomli")
     return Implementation(
         name="tomli",
@@ -248,7 +249,7 @@ def tomli() -> Implementation:
 
 
 def rtoml() -> Implementation:
-    """rtoml, in Rust."""
+    """Return the adapter for rtoml, which is written in Rust."""
     module = importlib.import_module("rtoml")
     errors: Errors = (module.TomlParsingError,)
 

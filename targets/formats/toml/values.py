@@ -1,4 +1,4 @@
-"""Python values that TOML encoders document to take."""
+"""Generates Python values that TOML encoders document as supported."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ KEYS: Final = (
 
 
 def document(draw: Draw) -> object:
-    """A table."""
+    """Generate a top-level table."""
     return _table(draw, 0)
 
 

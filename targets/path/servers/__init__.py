@@ -1,1 +1,1 @@
-"""Adapters: one module for each package whose servers are asked."""
+"""The server adapters, with one module per package."""

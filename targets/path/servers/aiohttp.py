@@ -1,4 +1,4 @@
-"""aiohttp's static routes, through its own protocol object."""
+"""The adapter for aiohttp's static routes, driven through its own protocol object."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ MOUNTS: Final = {
 
 
 def server() -> Server:
-    """Static routes with and without symbolic links and listings."""
+    """Return a server with static routes, with and without symbolic links and listings."""
     site = make()
     log = capture("aiohttp.server", "aiohttp.web", "asyncio")
     web: Any = importlib.import_module("aiohttp.web")
-    # sendfile needs a real socket; without it the same bytes come through the transport.
+    # sendfile needs a real socket. Without it, the same bytes go through the transport.
     responses: Any = importlib.import_module("aiohttp.web_fileresponse")
     responses.NOSENDFILE = True
     loop = Loop()
@@ -46,7 +46,7 @@ def server() -> Server:
 
 
 def _trimmed(web: Any) -> Any:
-    """An application that redirects to paths without a slash at their end."""
+    """Return an application that redirects to paths without a trailing slash."""
     trim = web.normalize_path_middleware(append_slash=False, remove_slash=True)
     app = web.Application(middlewares=[trim])
     app.router.add_get("/page", _page(web))
@@ -61,7 +61,7 @@ def _page(web: Any) -> Any:
 
 
 class _Asker:
-    """One new connection for each request."""
+    """Sends each request on a new connection."""
 
     def __init__(self, loop: Loop, log: Log, runner: Any) -> None:
         self._loop = loop
@@ -69,7 +69,7 @@ class _Asker:
         self._runner = runner
 
     def ask(self, request: Request) -> Answer:
-        """The answer of the protocol object."""
+        """Pass the request to a new protocol object and return its response."""
         self._log.take()
         loop = self._loop
         protocol = self._runner.server()

@@ -1,6 +1,6 @@
-"""Subjects that are named by an address: somebody's application, or a server that is running.
+"""Adapters for a user's WSGI or ASGI application or running server, selected by an address.
 
-What such a subject serves is not known: only what holds for every server is checked.
+The content of such a subject is unknown, so only properties of every server are checked.
 """
 
 from __future__ import annotations
@@ -23,9 +23,10 @@ FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp
 
 
 def attach(address: str) -> Server:
-    """The server behind `wsgi://module:app`, `asgi://module:app` or `tcp://host:port`.
+    """Return the server at `wsgi://module:app`, `asgi://module:app` or `tcp://host:port`.
 
-    FarmError when the address is malformed, or nothing that can be called or answers is there.
+    Raise FarmError if the address is malformed, the application is not callable, or no server
+    responds.
     """
     scheme, separator, rest = address.partition("://")
     if not separator or scheme not in ("wsgi", "asgi", "tcp"):
@@ -47,17 +48,17 @@ def attach(address: str) -> Server:
 
 
 def wsgi_app(name: str) -> Server:
-    """The WSGI application `module:app`; modules are looked for where the farm was started."""
+    """Return the WSGI application `module:app`, which may be in the current directory."""
     return attach(f"wsgi://{name}")
 
 
 def asgi_app(name: str) -> Server:
-    """The ASGI application `module:app`, likewise."""
+    """Return the ASGI application `module:app`, which may be in the current directory."""
     return attach(f"asgi://{name}")
 
 
 def server_at(address: str) -> Server:
-    """The server that runs at `host:port`."""
+    """Return the server that is running at `host:port`."""
     return attach(f"tcp://{address}")
 
 

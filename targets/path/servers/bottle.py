@@ -1,4 +1,4 @@
-"""Bottle's static_file, behind its own routing."""
+"""The adapter for Bottle's `static_file`, called through Bottle's routing."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOUNTS: Final = {b"/static": Mount(), b"/down": Mount()}
 
 
 def server() -> Server:
-    """An application whose exceptions escape."""
+    """Return a server for an application that propagates its exceptions."""
     site = make()
     log = capture()
     bottle: Any = importlib.import_module("bottle")

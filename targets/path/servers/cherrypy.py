@@ -1,4 +1,4 @@
-"""CherryPy's tools.staticdir, behind cheroot's own reader of requests."""
+"""The adapter for CherryPy's `tools.staticdir`, with cheroot's request parser."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ MOUNTS: Final = {
 
 
 def server() -> Server:
-    """Directories with and without index and etags; at /match only text files are served."""
+    """Return a server with and without an index and ETags. `/match` serves only text files."""
     site = make()
     log = capture("cherrypy.error", "cherrypy.access", "cherrypy")
     cherrypy: Any = importlib.import_module("cherrypy")
     cherrypy.config.update({"environment": "embedded", "log.screen": False})
     app = cherrypy.tree.mount(_root(), "", _config(site))
     app.log.error_log.handlers.clear()
-    # Its own subclass of cheroot's server reads some targets in another way than cheroot would.
+    # CherryPy's subclass of the cheroot server parses some targets differently from cheroot.
     wsgi: Any = importlib.import_module("cherrypy._cpwsgi_server")
     made = wsgi.CPWSGIServer()
     made.error_log = lambda *_args, **_more: None
@@ -51,28 +51,29 @@ def _root() -> Any:
     def index(_self: Any) -> str:
         return "a page"
 
-    # How CherryPy is told that a function answers requests.
+    # CherryPy routes requests only to functions with this attribute.
     index.exposed = True  # type: ignore[attr-defined]
     page = type("Page", (), {"index": index})
     return type("Root", (), {"index": index, "page": page()})()
 
 
 class _Asker:
-    """One new connection for each request."""
+    """Sends each request on a new connection."""
 
     def __init__(self, log: Log, server_: Any) -> None:
         self._log = log
         self._server = server_
 
     def ask(self, request: Request) -> Answer:
-        """The answer on the wire."""
+        """Send the request over a socket pair and return the response."""
         self._log.take()
         ours, theirs = socket.socketpair()
         with ours, theirs:
             ours.sendall(request.wire())
             ours.shutdown(socket.SHUT_WR)
             connection = self._server.ConnectionClass(self._server, theirs)
-            # A big answer fills the pair: somebody has to read while the server writes.
+            # A large response fills the socket buffer, so a thread must read while the server
+            # writes.
             sent = bytearray()
             reader = threading.Thread(target=_drain, args=(ours, sent), daemon=True)
             reader.start()
@@ -86,6 +87,6 @@ class _Asker:
 
 
 def _drain(stream: socket.socket, into: bytearray) -> None:
-    """Read to the end of the stream."""
+    """Read the stream to its end."""
     while data := stream.recv(65536):
         into += data

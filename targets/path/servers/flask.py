@@ -1,4 +1,4 @@
-"""Flask: its static folder, that of a blueprint, and send_from_directory in a view."""
+"""The adapter for Flask's static folder, a blueprint's static folder and `send_from_directory`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ MOUNTS: Final = {
 
 
 def server() -> Server:
-    """An application whose exceptions escape."""
+    """Return a server for an application that propagates its exceptions."""
     site = make()
     log = capture("site")
     flask: Any = importlib.import_module("flask")

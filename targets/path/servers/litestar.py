@@ -1,4 +1,4 @@
-"""Litestar's static files: the router of today, and the configuration of older releases."""
+"""The adapter for Litestar's static files router, or `StaticFilesConfig` in older releases."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ MOUNTS: Final = {b"/static": Mount(), b"/html": Mount(index=True), b"/down": Mou
 
 
 def server() -> Server:
-    """Mounts with and without html mode. Links in a directory are followed, no setting says so."""
+    """Return a server with and without HTML mode. Litestar always follows symbolic links."""
     site = make()
     log = capture()
     run_in_place()

@@ -1,4 +1,4 @@
-"""The reference: the farm's own resolver, with rules that are stated in full."""
+"""The adapter for the reference resolver, whose rules are fully specified."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ MOUNTS: Final = {
 
 
 def config(site: Site) -> Config:
-    """What it is set to."""
+    """Return the configuration of the reference resolver."""
     return Config(
         root=site.strict,
         sites=site.sites,
@@ -29,7 +29,7 @@ def config(site: Site) -> Config:
 
 
 def server() -> Server:
-    """One site by default, and one for each host that has a directory."""
+    """Return a server with a default site, and a site for each host that has a directory."""
     site = make()
     settings = config(site)
     return Server("reference", Resolver(settings).answer, site, MOUNTS, Rules(settings).expected)

@@ -1,4 +1,4 @@
-"""Sanic's static routes, through its own protocol object."""
+"""The adapter for Sanic's static routes, driven through its own protocol object."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ MOUNTS: Final = {
 }
 
 _number = itertools.count(1)
-"""Every application of a process has a name of its own."""
+"""A counter that gives every application in a process a unique name."""
 
 
 def server() -> Server:
-    """Static routes with and without ranges, streams, symbolic links, index and listing."""
+    """Return a server with and without ranges, streaming, symbolic links, an index and listings."""
     site = make()
     log = capture("sanic.root", "sanic.error", "sanic.access", "sanic.server")
     sanic: Any = importlib.import_module("sanic")
     loop = Loop()
     app = sanic.Sanic(f"site-{next(_number)}", configure_logging=False)
-    # TOUCHUP would compile the reader of requests anew, without instrumentation.
+    # TOUCHUP would recompile the request parser without instrumentation.
     app.config.update({"TOUCHUP": False, "AUTO_EXTEND": False, "MOTD": False})
     known = inspect.signature(app.static).parameters
     app.static("/static", str(site.strict), name="static")
@@ -59,7 +59,7 @@ def server() -> Server:
 
 
 class _Asker:
-    """One new connection for each request."""
+    """Sends each request on a new connection."""
 
     def __init__(self, loop: Loop, log: Log, app: Any) -> None:
         self._loop = loop
@@ -67,16 +67,16 @@ class _Asker:
         self._app = app
         try:
             protocol: Any = importlib.import_module("sanic.server.protocols.http_protocol")
-        except ModuleNotFoundError:  # before 21.6
+        except ModuleNotFoundError:  # releases before 21.6
             protocol = importlib.import_module("sanic.server")
         self._protocol = protocol.HttpProtocol
         if hasattr(app, "_startup"):
             loop.run_until_complete(app._startup())
-        elif hasattr(app.router, "finalize"):  # before 21.9
+        elif hasattr(app.router, "finalize"):  # releases before 21.9
             app.router.finalize()
 
     def ask(self, request: Request) -> Answer:
-        """The answer of the protocol object."""
+        """Pass the request to a new protocol object and return its response."""
         self._log.take()
         loop = self._loop
         client = Script()

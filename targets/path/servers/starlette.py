@@ -1,4 +1,4 @@
-"""Starlette's StaticFiles, mounted in an application with redirecting routes."""
+"""The adapter for Starlette's `StaticFiles`, mounted in an application with redirecting routes."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ MOUNTS: Final = {
 
 
 def run_in_place() -> None:
-    """Let anyio run blocking calls where they are awaited, instead of in a thread."""
+    """Make anyio run blocking calls inline instead of in a worker thread."""
     backend: Any = importlib.import_module("anyio._backends._asyncio")
 
     async def run(func: Any, *args: Any, **_: Any) -> Any:
@@ -40,10 +40,10 @@ def run_in_place() -> None:
 
 
 def server() -> Server:
-    """Mounts with and without html mode and symbolic links."""
+    """Return a server with mounts with and without HTML mode and symbolic links."""
     site = make()
     log = capture()
-    with contextlib.suppress(ModuleNotFoundError):  # before 0.15 threads were the loop's
+    with contextlib.suppress(ModuleNotFoundError):  # releases before 0.15 do not use anyio
         run_in_place()
     applications: Any = importlib.import_module("starlette.applications")
     responses: Any = importlib.import_module("starlette.responses")

@@ -1,4 +1,4 @@
-"""http.server's SimpleHTTPRequestHandler, on streams in memory."""
+"""The adapter for `http.server.SimpleHTTPRequestHandler`, on in-memory streams."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ MOUNTS: Final = {b"": Mount(index=True, listing=True)}
 
 
 class _Handler(http.server.SimpleHTTPRequestHandler):
-    """The handler without its log."""
+    """The request handler with logging disabled."""
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Say nothing."""
+        """Discard the log message."""
 
 
 def server() -> Server:
-    """The whole tree is one root."""
+    """Return a server that serves one root at `/`."""
     site = make()
     return Server("http-server", functools.partial(_ask, site), site, MOUNTS)
 
@@ -37,7 +37,8 @@ def _ask(site: Site, request: Request) -> Answer:
     error: BaseException | None = None
     try:
         _Handler(end, ("127.0.0.1", 50000), owner, directory=str(site.lenient))
-    except Exception as raised:  # the server would drop the connection; `total` raises it
+    # The real server would drop the connection; `total` raises the error again.
+    except Exception as raised:
         error = raised
     answer = read(bytes(client.heard), request.method, closed=True)
     return answer if error is None else dataclasses.replace(answer, status=500, error=error)

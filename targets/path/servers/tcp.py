@@ -15,9 +15,9 @@ from fuzzfarm.targets.toolkit import liveness, remarks
 
 T = TypeVar("T")
 TIMEOUT_S = 5.0
-"""Seconds without a byte after which a request counts as unanswered."""
+"""The time without a received byte after which a request counts as unanswered."""
 PROBE_S = 7.0
-"""The same for `PROBE`. After 15 s without progress the worker itself would count as hung."""
+"""The timeout for `PROBE`. After 15 s without progress, the worker itself would count as hung."""
 MAX_ANSWER: Final = 16 << 20
 CLOSED: Final = Answer(0, problem=vitals.CLOSED)
 PROBE: Final = Request(b"GET", b"/fuzzfarm-probe")
@@ -82,7 +82,7 @@ class Client:
             raise (TimeoutError if answer.problem == vitals.TIMED_OUT else ConnectionError)(outage)
 
     def _patiently(self, attempt: Callable[[], T]) -> T:
-        """Return the result of an attempt, and remark on it if the server had to restart first."""
+        """Return the result of `attempt`. If the server had to restart first, record the outage."""
         with contextlib.suppress(ConnectionError):
             return attempt()
         result = liveness.patiently(attempt, ConnectionError)

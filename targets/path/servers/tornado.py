@@ -1,4 +1,4 @@
-"""Tornado's StaticFileHandler, through its own HTTP connection over a pair of sockets."""
+"""The adapter for Tornado's `StaticFileHandler`, driven over a socket pair."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ MOUNTS: Final = {
 
 
 def server() -> Server:
-    """Handlers with and without an index, at prefixes and for the whole tree.
+    """Return a server with handlers with and without an index, at prefixes and at `/`.
 
-    "Symlinks are not followed out of the directory being served", its documentation says.
+    Tornado documents that "Symlinks are not followed out of the directory being served".
     """
     site = make()
     log = capture("tornado.access", "tornado.application", "tornado.general")
@@ -57,7 +57,7 @@ def _page(web: Any) -> Any:
 
 
 class _Asker:
-    """One new connection for each request."""
+    """Sends each request on a new connection."""
 
     def __init__(self, loop: Loop, log: Log, server_: Any) -> None:
         self._loop = loop
@@ -66,7 +66,7 @@ class _Asker:
         self._stream: Any = importlib.import_module("tornado.iostream").IOStream
 
     def ask(self, request: Request) -> Answer:
-        """The answer on the wire."""
+        """Send the request over a socket pair and return the response."""
         self._log.take()
         ours, theirs = socket.socketpair()
         try:
@@ -88,14 +88,14 @@ class _Asker:
 
     def _start(self, theirs: socket.socket) -> Any:
         async def start() -> None:
-            # A stream belongs to the loop that runs when it is made.
+            # A stream binds to the loop that is running when it is created.
             self._server.handle_stream(self._stream(theirs), ("127.0.0.1", 50000))
 
         return self._loop.create_task(start()).done
 
 
 def _receive(ours: socket.socket, sent: bytearray) -> bool:
-    """Take what is there; True at the end of the stream."""
+    """Append the available bytes to `sent`. Return True at the end of the stream."""
     while True:
         try:
             data = ours.recv(65536)

@@ -1,4 +1,4 @@
-"""twisted.web.static.File, through its own HTTP channel on a transport in memory."""
+"""The adapter for `twisted.web.static.File`, driven through an in-memory transport."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ MOUNTS: Final = {
 }
 STEP_S: Final = 0.001
 MAX_STEPS: Final = 1000
-"""Steps of our clock that one answer may take."""
+"""The number of steps of the simulated clock that one response may take."""
 
 
 def server() -> Server:
-    """The root serves files, and so does a prefix, to requests for a host that is known."""
+    """Return a server that serves files at `/` and `/static` for known host names."""
     site = make()
     hush()
     web: Any = importlib.import_module("twisted.web.server")
@@ -36,7 +36,7 @@ def server() -> Server:
 
 
 class _Asker:
-    """One new connection for each request."""
+    """Sends each request on a new connection."""
 
     def __init__(self, factory: Any) -> None:
         self._factory = factory
@@ -44,12 +44,12 @@ class _Asker:
         self._trouble: BaseException | None = None
         try:
             helpers: Any = importlib.import_module("twisted.internet.testing")
-        except ModuleNotFoundError:  # before 20.3
+        except ModuleNotFoundError:  # releases before 20.3
             helpers = importlib.import_module("twisted.test.proto_helpers")
         self._transport = helpers.StringTransport
         task: Any = importlib.import_module("twisted.internet.task")
         self._clock: Any = task.Clock()
-        # What the reactor would do bit by bit happens when our clock is moved.
+        # The reactor's incremental work runs when the simulated clock advances.
         task._theCooperator = task.Cooperator(
             scheduler=lambda work: self._clock.callLater(STEP_S, work), started=True
         )
@@ -57,10 +57,10 @@ class _Asker:
         logger.globalLogBeginner.beginLoggingTo([self._note], redirectStandardIO=False)
 
     def ask(self, request: Request) -> Answer:
-        """The answer on the wire."""
+        """Pass the request to a new HTTP channel and return its response."""
         self._trouble = None
         channel = self._factory.buildProtocol(("127.0.0.1", 50000))
-        # Time-outs are of no use here, and the reactor does not run.
+        # Timeouts are not needed here, and the reactor is not running.
         for part in (channel, getattr(channel, "_channel", channel)):
             part.callLater = self._clock.callLater
             part.timeOut = None

@@ -1,4 +1,4 @@
-"""Werkzeug: SharedDataMiddleware, and send_from_directory behind its own routing."""
+"""The adapter for Werkzeug's `SharedDataMiddleware` and `send_from_directory`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOUNTS: Final = {b"/static": Mount(), b"/send": Mount(), b"/down": Mount()}
 
 
 def server() -> Server:
-    """The middleware at one prefix, a view at another, and a route that redirects."""
+    """Return a server with the middleware, views that send files, and routes that redirect."""
     site = make()
     log = capture("werkzeug")
     shared: Any = importlib.import_module("werkzeug.middleware.shared_data")
