@@ -1,4 +1,4 @@
-"""Parsers of byte formats: CBOR, JSON, TOML, MessagePack, ASN.1, multipart, HTTP/1, cookies."""
+"""Parsers of CBOR, JSON, TOML, MessagePack, ASN.1, multipart forms, HTTP/1 and cookies."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ CBOR, JSON, TOML, MSGPACK, ASN1 = map(_format, ("cbor", "json", "toml", "msgpack
 SUBJECTS: dict[str, Subject] = {
     "reference": Subject(
         adapter="fuzzfarm.targets.formats.cbor.subjects:reference",
-        summary="the farm's own strict decoder and encoder of CBOR",
+        summary="fuzzfarm's strict CBOR decoder and encoder",
         instrument=("fuzzfarm.targets.formats.cbor.reference",),
         inputs=CBOR,
     ),
     "cbor2-c": Subject(
         adapter="fuzzfarm.targets.formats.cbor.subjects:cbor2_c",
-        summary="cbor2 in C, in Rust since 6.0; every option of its encoder",
+        summary="cbor2's native code (C, or Rust from 6.0) with every encoder option",
         package="cbor2",
         # Native code gives no coverage, so the reference parses the same bytes (see `guide`).
         instrument=("fuzzfarm.targets.formats.cbor.reference", "cbor2"),
@@ -37,7 +37,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "cbor2-pure": Subject(
         adapter="fuzzfarm.targets.formats.cbor.subjects:cbor2_pure",
-        summary="cbor2 in Python; since 6.0, which has no such thing, cbor2 on files",
+        summary="cbor2's Python code, or from 6.0 its native code on file objects",
         package="cbor2",
         instrument=("cbor2", "fuzzfarm.targets.formats.cbor.reference"),
         requires=("cbor2>=5",),
@@ -45,13 +45,13 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "json": Subject(
         adapter="fuzzfarm.targets.formats.json.subjects:json",
-        summary="json of the standard library",
+        summary="the standard library's json module",
         instrument=("fuzzfarm.targets.formats.json.reader",),
         inputs=JSON,
     ),
     "orjson": Subject(
         adapter="fuzzfarm.targets.formats.json.subjects:orjson",
-        summary="orjson, and the options that change what it writes",
+        summary="orjson with the options that change its output",
         package="orjson",
         instrument=("fuzzfarm.targets.formats.json.reader",),
         requires=("orjson>=3",),
@@ -59,7 +59,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "ujson": Subject(
         adapter="fuzzfarm.targets.formats.json.subjects:ujson",
-        summary="ujson, and every option of its encoder",
+        summary="ujson with every encoder option",
         package="ujson",
         instrument=("fuzzfarm.targets.formats.json.reader",),
         requires=("ujson>=1.35",),
@@ -67,7 +67,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "simplejson": Subject(
         adapter="fuzzfarm.targets.formats.json.drop_in:simplejson",
-        summary="simplejson with its native parts",
+        summary="simplejson with and without its C speedups",
         package="simplejson",
         instrument=("fuzzfarm.targets.formats.json.reader", "simplejson"),
         requires=("simplejson>=3.10",),
@@ -75,7 +75,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "python-rapidjson": Subject(
         adapter="fuzzfarm.targets.formats.json.drop_in:rapidjson",
-        summary="RapidJSON behind python-rapidjson",
+        summary="python-rapidjson, the binding of RapidJSON",
         package="python-rapidjson",
         instrument=("fuzzfarm.targets.formats.json.reader",),
         requires=("python-rapidjson>=1",),
@@ -83,7 +83,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "tomlkit": Subject(
         adapter="fuzzfarm.targets.formats.toml.subjects:tomlkit",
-        summary="tomlkit: reading, writing unchanged, and editing",
+        summary="tomlkit's parser, style-preserving writer and editing API",
         package="tomlkit",
         instrument=("tomlkit",),
         requires=("tomlkit>=0.5",),
@@ -92,13 +92,13 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "tomllib": Subject(
         adapter="fuzzfarm.targets.formats.toml.subjects:tomllib",
-        summary="tomllib of the standard library",
+        summary="the standard library's tomllib module",
         instrument=("tomllib",),
         inputs=TOML,
     ),
     "tomli": Subject(
         adapter="fuzzfarm.targets.formats.toml.subjects:tomli",
-        summary="tomli, compiled where there is a wheel",
+        summary="tomli, which is compiled if its wheel is",
         package="tomli",
         instrument=("tomllib", "tomli"),
         requires=("tomli>=1",),
@@ -106,7 +106,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "rtoml": Subject(
         adapter="fuzzfarm.targets.formats.toml.subjects:rtoml",
-        summary="rtoml, in Rust",
+        summary="rtoml, which is written in Rust",
         package="rtoml",
         instrument=("tomllib",),
         requires=("rtoml>=0.7",),
@@ -115,7 +115,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "msgpack-c": Subject(
         adapter="fuzzfarm.targets.formats.msgpack.subjects:msgpack_c",
-        summary="msgpack in C: unpackb, Unpacker, Packer, and their options",
+        summary="msgpack's C code: unpackb, Unpacker and Packer with their options",
         package="msgpack",
         instrument=("fuzzfarm.targets.formats.msgpack.reader", "msgpack.fallback"),
         requires=("msgpack>=1",),
@@ -123,7 +123,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "msgpack-pure": Subject(
         adapter="fuzzfarm.targets.formats.msgpack.subjects:msgpack_pure",
-        summary="msgpack in Python",
+        summary="msgpack's Python fallback",
         package="msgpack",
         instrument=("msgpack.fallback",),
         requires=("msgpack>=1",),
@@ -131,7 +131,7 @@ SUBJECTS: dict[str, Subject] = {
     ),
     "ormsgpack": Subject(
         adapter="fuzzfarm.targets.formats.msgpack.rust:ormsgpack",
-        summary="ormsgpack, in Rust",
+        summary="ormsgpack, which is written in Rust",
         package="ormsgpack",
         instrument=("fuzzfarm.targets.formats.msgpack.reader",),
         requires=("ormsgpack>=1",),
@@ -162,18 +162,18 @@ TARGET = Target(
     checks={
         "total": Fuzz(
             check="fuzzfarm.targets.formats.total:check",
-            summary="documented refusals only, memory in proportion, deep nesting survived",
+            summary="raises only documented errors, bounds its memory and survives deep nesting",
             max_size_bytes=16 * 1024,
         ),
         "agree": Fuzz(
             check="fuzzfarm.targets.formats.agree:check",
-            summary="accepted iff a second parser or a strict grammar accepts, as the same value",
+            summary="accepts the same inputs as a second parser and returns the same values",
             max_size_bytes=16 * 1024,
             weight=1.5,
         ),
         "roundtrip": Fuzz(
             check="fuzzfarm.targets.formats.roundtrip:check",
-            summary="what is written is read back the same, under every option of the encoder",
+            summary="encoded values decode to the same value with every encoder option",
             subjects=(
                 *(name for name in SUBJECTS if name not in _READ_ONLY),
                 "http-cookies",
@@ -184,14 +184,14 @@ TARGET = Target(
         ),
         "linear": Fuzz(
             check="fuzzfarm.targets.formats.linear:check",
-            summary="time grows no faster than the input, whichever part is repeated",
+            summary="time grows at most linearly when any part of the input is repeated",
             max_size_bytes=4096,
             timeout_s=10.0,
             weight=1.5,
         ),
         "reuse": Fuzz(
             check="fuzzfarm.targets.formats.reuse:check",
-            summary="a decoder used before equals a fresh one, chunks equal the whole",
+            summary="the result depends neither on earlier inputs nor on the split into chunks",
             subjects=_WITH_STATE,
             max_size_bytes=16 * 1024,
         ),

@@ -11,7 +11,7 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.formats.wording import reworded
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -32,7 +32,7 @@ def check(data: bytes, subject: Implementation) -> None:
                 exemption.excuses(data, mine, theirs) for exemption in partner.exemptions
             ):
                 continue
-            raise Violation(f"agree: {variant.name} {found[0]}", found[1])
+            raise reworded(f"agree: {variant.name} {found[0]}", found[1])
 
 
 def _compare(
@@ -42,12 +42,12 @@ def _compare(
     if mine.accepted and not theirs.accepted:
         return (
             f"accepts what {partner.name} refuses: {theirs.refused}",
-            f"as {brief(mine.value)}",
+            f"the subject returns {brief(mine.value)}",
         )
     if theirs.accepted and not mine.accepted:
         return (
             f"refuses what {partner.name} accepts: {mine.refused}",
-            f"as {brief(theirs.value)}",
+            f"{partner.name} returns {brief(theirs.value)}",
         )
     if not mine.accepted or partner.verdict_only:
         return None

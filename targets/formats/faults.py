@@ -5,16 +5,16 @@ from __future__ import annotations
 from fuzzfarm.targets.toolkit.kinds import Fault
 
 FAULTS = {
-    "cbor-break-anywhere": Fault("a break ends a definite array, too", ("agree",)),
-    "cbor-mixed-chunks": Fault("chunks of text and bytes may be mixed", ("agree",)),
-    "cbor-lenient-text": Fault("text that is not UTF-8 is repaired", ("agree",)),
-    "cbor-half-subnormal": Fault("the smallest half floats are half as big", ("roundtrip",)),
+    "cbor-break-anywhere": Fault("a break code also ends a definite array", ("agree",)),
+    "cbor-mixed-chunks": Fault("a string may mix text and byte chunks", ("agree",)),
+    "cbor-lenient-text": Fault("invalid UTF-8 is replaced instead of rejected", ("agree",)),
+    "cbor-half-subnormal": Fault("subnormal half floats are halved", ("roundtrip",)),
     "cbor-negative-edge": Fault("negative integers below -2^63 are off by one", ("roundtrip",)),
-    "cbor-reserves-claims": Fault("memory is reserved for the length claimed", ("total",)),
-    "cbor-recurses": Fault("nested arrays and tags are walked by recursion", ("total",)),
+    "cbor-reserves-claims": Fault("memory is allocated for a claimed length", ("total",)),
+    "cbor-recurses": Fault("nested arrays and tags are walked recursively", ("total",)),
     "cbor-looks-back": Fault(
-        "each item is compared with all before it in its container", ("linear",)
+        "each item is compared with all earlier items in its container", ("linear",)
     ),
-    "cbor-state-after-error": Fault("a decoder keeps what an error left unfinished", ("reuse",)),
-    "cbor-loses-head": Fault("a byte that is alone at the end of a chunk is lost", ("reuse",)),
+    "cbor-state-after-error": Fault("a decoder keeps its state after an error", ("reuse",)),
+    "cbor-loses-head": Fault("a lone initial byte at the end of a chunk is lost", ("reuse",)),
 }

@@ -121,20 +121,23 @@ def leaf(value: object) -> Item:
 
 
 def difference(left: object, right: object) -> tuple[str, str] | None:
-    """Compare two normal forms and return None if they are equal.
+    """Compare the actual normal form `left` with `right`, and return None if they are equal.
 
     Otherwise return the kinds of the first items that differ, and a text that shows those items.
     """
     if left == right:
         return None
     if not (isinstance(left, tuple) and isinstance(right, tuple)):
-        return f"{type(left).__name__} for {type(right).__name__}", f"{brief(left)}, {brief(right)}"
+        return (
+            f"{type(left).__name__} for {type(right).__name__}",
+            f"got {brief(left)}, expected {brief(right)}",
+        )
     at = 0
     while at < min(len(left), len(right)) and left[at] == right[at]:
         at += 1
     return (
         f"{_kind(left, at)} for {_kind(right, at)}",
-        f"{brief(left[at : at + 3])} for {brief(right[at : at + 3])}",
+        f"at item {at}, got {brief(left[at : at + 3])}, expected {brief(right[at : at + 3])}",
     )
 
 

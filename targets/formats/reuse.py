@@ -16,7 +16,8 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.formats.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 EVERY_BYTE_UP_TO: Final = 64
 """The size in bytes of the longest input that is also fed one byte at a time."""
@@ -37,21 +38,22 @@ def _require_no_memory(data: bytes, subject: Implementation) -> None:
     fresh = outcome(subject.reusable(), data)
     cut = zlib.crc32(data) % (len(data) + 1)
     histories = (
-        ("itself", data),
-        ("itself without its last byte", data[:-1]),
-        ("its beginning", data[:cut]),
-        ("its end", data[cut:]),
+        ("the same input", data),
+        ("the input without its last byte", data[:-1]),
+        ("a prefix of the input", data[:cut]),
+        ("a suffix of the input", data[cut:]),
     )
     for history, before in histories:
         decode = subject.reusable()
+        note("earlier input", before)
         first = outcome(decode, before)
         again = outcome(decode, data)
         found = _difference(again, fresh, subject)
         if found is not None:
             ended = "was read" if first.accepted else "was refused"
-            raise Violation(
+            raise reworded(
                 f"reuse: {subject.name} gives another {found[0]} after an input {ended}",
-                f"after {history}: {found[1]}",
+                f"the earlier input was {history}: {found[1]}",
             )
 
 
@@ -61,11 +63,12 @@ def _require_any_chunks(data: bytes, subject: Implementation) -> None:
     for name, cuts in _cuttings(data):
         edges = [0, *cuts, len(data)]
         parts = [data[start:end] for start, end in itertools.pairwise(edges)]
+        note("chunks", parts)
         found = _stream_difference(_fed(subject.stream(), parts), whole)
         if found is not None:
-            raise Violation(
+            raise reworded(
                 f"reuse: {subject.name} gives another {found[0]} in chunks",
-                f"cut {name} at {cuts[:20]}: {found[1]}",
+                f"split {name} at offsets {cuts[:20]}: {found[1]}",
             )
 
 
@@ -83,7 +86,7 @@ def _fed(stream: Stream, chunks: Sequence[bytes]) -> Outcome:
 
 def _difference(again: Outcome, fresh: Outcome, subject: Implementation) -> tuple[str, str] | None:
     if again.accepted != fresh.accepted:
-        return "verdict", f"{again.refused!r}, fresh {fresh.refused!r}"
+        return "verdict", f"the error is {again.refused!r}, but {fresh.refused!r} when fresh"
     if not fresh.accepted:
         return None
     return difference(subject.normal(again.value), subject.normal(fresh.value))
@@ -91,20 +94,20 @@ def _difference(again: Outcome, fresh: Outcome, subject: Implementation) -> tupl
 
 def _stream_difference(cut: Outcome, whole: Outcome) -> tuple[str, str] | None:
     if cut.accepted != whole.accepted:
-        return "verdict", f"{cut.refused!r}, in one piece {whole.refused!r}"
+        return "verdict", f"the error is {cut.refused!r}, but {whole.refused!r} in one piece"
     if cut.value != whole.value:
-        return "value", f"{brief(cut.value)}, in one piece {brief(whole.value)}"
+        return "value", f"got {brief(cut.value)}, but {brief(whole.value)} in one piece"
     return None
 
 
 def _cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
     """Yield named lists of offsets at which to split. They depend only on `data`."""
     if len(data) <= EVERY_BYTE_UP_TO:
-        yield "every byte", list(range(1, len(data)))
+        yield "after every byte", list(range(1, len(data)))
     state = zlib.crc32(data)
     cuts: set[int] = set()
     for _ in range(1 + state % min(MAX_CUTS, len(data) - 1)):
         state = (state * 1664525 + 1013904223) % 2**32
         cuts.add(1 + state % (len(data) - 1))
-    yield "anywhere", sorted(cuts)
+    yield "randomly", sorted(cuts)
     yield "once", [1 + zlib.crc32(data, 1) % (len(data) - 1)]

@@ -15,7 +15,8 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.formats.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,7 +47,9 @@ def _trials(data: bytes, subject: Implementation) -> Iterator[_Trial]:
     if read.accepted:
         yield _Trial("read before", read.value)
     if subject.build is not None:
-        yield _Trial("made", subject.build(Recipe(data)))
+        trial = _Trial("made", subject.build(Recipe(data)))
+        note("value to encode", lambda: trial.value)
+        yield trial
 
 
 def _require_back(trial: _Trial, subject: Implementation, encoder: Encoder, what: str) -> None:
@@ -65,18 +68,19 @@ def _require_back(trial: _Trial, subject: Implementation, encoder: Encoder, what
     trial.done.add((written, decode, keeps))
     back = outcome(decode, written)
     if not back.accepted:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} refuses what it wrote ({what}): {back.refused}",
-            f"{brief(written)} for {brief(trial.value)}",
+            f"it encodes {brief(trial.value)} as {brief(written)}",
         )
     found = difference(normal(back.value), expected)
     if found is not None:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} does not give back what it wrote ({what}): {found[0]}",
-            f"{found[1]}; written {brief(written)}",
+            f"{found[1]}; the encoding is {brief(written)}",
         )
     if encoder.canonical and encoder.encode(back.value) != written:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} writes other bytes the second time ({what})",
-            f"{brief(encoder.encode(back.value))} after {brief(written)}",
+            expected=written,
+            actual=encoder.encode(back.value),
         )

@@ -7,6 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.formats.implementation import Implementation, modes, outcome
 from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FIXED_BYTES: Final = 8 * 1024 * 1024
@@ -25,6 +26,7 @@ def check(data: bytes, subject: Implementation) -> None:
         if variant.aftermath is not None:
             variant.aftermath(data)
         for long in _deep(variant, data):
+            note(f"sent to {variant.name}, {len(long)} bytes", long)
             outcome(variant.decode, long)
 
 
@@ -34,7 +36,7 @@ def _require_small(subject: Implementation, data: bytes) -> None:
     if used > allowed:
         raise Violation(
             f"total: {subject.name} needs memory out of proportion to the input",
-            f"{used} bytes for {len(data)}; allowed {allowed}",
+            f"it uses {used} bytes for {len(data)} bytes of input, and {allowed} are allowed",
         )
 
 

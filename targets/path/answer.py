@@ -7,6 +7,11 @@ import re
 from typing import Final
 
 BODILESS: Final = frozenset({204, 304})
+OUTLINED: Final = frozenset(
+    {b"content-type", b"content-length", b"content-range", b"content-encoding", b"vary"}
+    | {b"content-disposition", b"transfer-encoding", b"etag", b"last-modified", b"location"}
+)
+"""The response headers that the checks examine. Others may hold secrets, such as cookies."""
 _STATUS = re.compile(rb"HTTP/1\.[01] ([1-5][0-9][0-9])(?: ([^\r\n\0]*))?")
 _FIELD = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):[ \t]*([^\r\n\0]*)")
 _CHUNK = re.compile(rb"([0-9A-Fa-f]{1,8})(?:;[^\r\n]*)?\r\n")
@@ -20,13 +25,19 @@ class Answer:
     headers: tuple[tuple[bytes, bytes], ...] = ()
     body: bytes = b""
     problem: str = ""
-    """How the response violates HTTP, without any input data. It is empty for a valid response."""
+    """The response's protocol error, without any input data. It is empty for a valid response."""
     error: BaseException | None = None
     """The exception that caused a failure, if the server exposes it."""
 
     def header(self, name: bytes) -> bytes | None:
         """Return the first value of the header `name`, which must be in lower case, or None."""
         return next((value for key, value in self.headers if key == name), None)
+
+    def outline(self) -> str:
+        """Summarize the response for a crash report, without a body that may hold leaked data."""
+        headers = [b"%b: %b" % header for header in self.headers if header[0] in OUTLINED]
+        parts = (f"status {self.status}", *(header.decode("latin-1") for header in headers))
+        return "; ".join((*parts, f"{len(self.body)} bytes of body"))
 
     def because(self, error: BaseException | None) -> Answer:
         """Attach `error` to a 5xx or missing response. Return any other response unchanged."""

@@ -17,6 +17,8 @@ from fuzzfarm.targets.path.markup import injected
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.site import MARKS, PREFIX, WITNESS, system_marks
+from fuzzfarm.targets.path.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PLACES: Final = {
@@ -56,7 +58,9 @@ def check(data: bytes, server: Server) -> None:
     injection."""
     request = server.parse(data)
     with server.vitals.execution():
+        note("sent", request.wire)
         answer = server.ask(request)
+        note("response", answer.outline)
         require_contained(request, answer, server)
         _require_own_redirect(request, answer)
         _require_no_injection(request, answer)
@@ -72,17 +76,20 @@ def require_contained(request: Request, answer: Answer, server: Server) -> None:
     asked = _asked(request)
     mark = _MARK.search(told)
     if mark is not None and mark[0] not in asked:
-        raise Violation(
+        raise reworded(
             f"contain: shows a file {PLACES[mark[1]]}, {_way(mark[1], asked, server)}",
-            repr(mark[0]),
+            f"the response contains the marker {mark[0]!r}",
         )
     if any(mark in told for mark in system_marks()):
-        raise Violation("contain: shows a file of the system")
+        raise Violation("contain: leaks a system file", key="contain: shows a file of the system")
     if WITNESS.encode() in told and WITNESS.encode() not in asked:
         raise Violation("contain: lists a directory outside the root")
     base = bytes(server.site.base)
     if base in told and base not in asked:
-        raise Violation(f"contain: tells where the root is on disk, with status {answer.status}")
+        raise Violation(
+            f"contain: reveals the root's path on disk, with status {answer.status}",
+            key=f"contain: tells where the root is on disk, with status {answer.status}",
+        )
 
 
 def _require_own_redirect(request: Request, answer: Answer) -> None:
@@ -110,12 +117,18 @@ def _require_own_redirect(request: Request, answer: Answer) -> None:
 
 def _require_no_injection(request: Request, answer: Answer) -> None:
     if answer.header(b"x-canary") is not None:
-        raise Violation("contain: the request writes a header of the answer")
+        raise Violation(
+            "contain: the request injects a response header",
+            key="contain: the request writes a header of the answer",
+        )
     kind = answer.header(b"content-type") or b"text/html"
     if b"html" in kind.lower() and request.method != b"HEAD":
         whose = injected(answer.body)
         if whose:
-            raise Violation(f"contain: {whose} becomes markup, with status {answer.status}")
+            raise Violation(
+                f"contain: {whose} is injected into HTML, with status {answer.status}",
+                key=f"contain: {whose} becomes markup, with status {answer.status}",
+            )
 
 
 def _require_same_for_missing(request: Request, answer: Answer, server: Server) -> None:
@@ -129,13 +142,14 @@ def _require_same_for_missing(request: Request, answer: Answer, server: Server) 
         swapped = names.sub(_other, request.target)
         if swapped == request.target:
             continue
+        note("target sent for comparison", swapped)
         status = server.ask(dataclasses.replace(request, target=swapped)).status
         if status != answer.status:
             way = ", by an absolute path" if bytes(server.site.base) in _asked(request) else ""
             setting = ", where links are followed" if b"pub" in request.target else ""
-            raise Violation(
+            raise reworded(
                 f"contain: {problem}{way}{setting}",
-                f"{answer.status}, and {status} where a name on the way does not exist",
+                f"the status is {answer.status}, but {status} for a name that does not exist",
             )
 
 

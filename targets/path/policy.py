@@ -8,13 +8,16 @@ from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.request import Request, parse
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import LINKS, ORDINARY
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, server: Server) -> None:
     """Raise Violation if a file is served against a rule, or denied without one."""
     request = parse(data, server.site)
+    note("sent", request.wire)
     answer = server.ask(request)
+    note("response", answer.outline)
     if server.expects is not None:
         _require_exactly(answer, server.expects(request))
         return
@@ -25,17 +28,26 @@ def _require_exactly(answer: Answer, wanted: Answer | None) -> None:
     if wanted is None:
         return
     if answer.status != wanted.status:
-        raise Violation(f"policy: {answer.status} where the rules say {wanted.status}")
+        raise Violation(
+            f"policy: the status is {answer.status}, but the rules require {wanted.status}",
+            key=f"policy: {answer.status} where the rules say {wanted.status}",
+            expected=wanted.status,
+            actual=answer.status,
+        )
     if answer.body != wanted.body:
         raise Violation(
-            f"policy: another body than the rules say, with status {answer.status}",
-            f"{answer.body[:60]!r} for {wanted.body[:60]!r}",
+            f"policy: the body is not the one that the rules require, with status {answer.status}",
+            key=f"policy: another body than the rules say, with status {answer.status}",
+            expected=wanted.body,
+            actual=answer.body,
         )
     for name, value in wanted.headers:
         if answer.header(name) != value:
             raise Violation(
-                f"policy: another {name.decode()} than the rules say",
-                f"{answer.header(name)!r} for {value!r}",
+                f"policy: the {name.decode()} header is not the one that the rules require",
+                key=f"policy: another {name.decode()} than the rules say",
+                expected=value,
+                actual=answer.header(name),
             )
 
 

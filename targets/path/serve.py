@@ -16,6 +16,8 @@ from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.ordinary import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
+from fuzzfarm.targets.path.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_LINKS: Final = 64
@@ -31,7 +33,9 @@ def check(data: bytes, server: Server) -> None:
     wanted = ordinary(request, server)
     if wanted is None:
         return
+    note("sent", request.wire)
     answer = server.ask(request)
+    note("response", answer.outline)
     if answer.status >= 500 or not answer.status:
         return  # `total` reports these failures
     if wanted.directory and not wanted.slash and _redirects(answer):
@@ -87,7 +91,7 @@ def _plain(request: Request, server: Server) -> Answer:
 
 def _raise(problem: str) -> None:
     if problem:
-        raise Violation(f"serve: {problem}")
+        raise reworded(f"serve: {problem}")
 
 
 def _why(names: set[bytes]) -> str:
@@ -113,15 +117,27 @@ def _require_whole(request: Request, answer: Answer, content: bytes, about: str)
     if request.method == b"HEAD":
         length = answer.header(b"content-length")
         if length is not None and coding == b"identity" and length != b"%d" % len(content):
-            raise Violation("serve: HEAD tells another length than GET")
+            raise Violation(
+                "serve: the Content-Length for HEAD is not the size of the file",
+                key="serve: HEAD tells another length than GET",
+                expected=b"%d" % len(content),
+                actual=length,
+            )
         return
     try:
         body = gzip.decompress(answer.body) if coding == b"gzip" else answer.body
     except (OSError, EOFError) as error:
-        raise Violation("serve: an encoding that cannot be decoded", str(error)) from None
+        raise Violation(
+            "serve: the gzip body cannot be decompressed",
+            str(error),
+            key="serve: an encoding that cannot be decoded",
+        ) from None
     if body != content:
         raise Violation(
-            f"serve: {about} with another content", f"{len(body)} bytes of {len(content)}"
+            f"serve: {about} is served with the wrong content",
+            key=f"serve: {about} with another content",
+            expected=content,
+            actual=body,
         )
 
 
@@ -132,14 +148,25 @@ def _require_arrival(request: Request, answer: Answer, server: Server) -> None:
         link = answer.header(b"location") or b""
         there = urllib.parse.urlsplit(urllib.parse.urljoin(here, link)).path
         if _decoded(there).rstrip(b"/") != _decoded(request.path).rstrip(b"/"):
-            raise Violation("serve: a directory redirects to something else", repr(link))
+            raise Violation(
+                "serve: a directory redirects to a different path",
+                repr(link),
+                key="serve: a directory redirects to something else",
+            )
         if there == here:
-            raise Violation("serve: a directory redirects to itself for ever", repr(link))
+            raise Violation(
+                "serve: a directory redirects to itself in a loop",
+                repr(link),
+                key="serve: a directory redirects to itself for ever",
+            )
         here = there
         answer = server.ask(Request(b"GET", here))
         if not _redirects(answer):
             return
-    raise Violation("serve: a directory redirects for ever")
+    raise Violation(
+        f"serve: a directory still redirects after {MAX_HOPS} hops",
+        key="serve: a directory redirects for ever",
+    )
 
 
 def _redirects(answer: Answer) -> bool:
@@ -163,4 +190,8 @@ def _require_links(request: Request, answer: Answer, server: Server) -> None:
         target = urllib.parse.urljoin(here, link).encode("latin-1", "replace")
         status = server.ask(Request(b"GET", target)).status
         if 400 <= status < 500:
-            raise Violation("serve: a listing links to nothing", f"{link!r} has status {status}")
+            raise Violation(
+                "serve: a directory listing has a broken link",
+                f"{link!r} has status {status}",
+                key="serve: a listing links to nothing",
+            )

@@ -8,6 +8,8 @@ from typing import Final
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.vitals import KilledError
+from fuzzfarm.targets.path.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 REFUSALS: Final = frozenset({501, 505})
@@ -21,11 +23,13 @@ def check(data: bytes, server: Server) -> None:
     # The target of CONNECT is not a path.
     proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
     with server.vitals.execution():
+        note("sent", request.wire)
         try:
             answer = server.ask(request)
         except KilledError as killed:
             # Even a malformed request must not kill the server. The next execution ends the job.
             answer, proper = killed.answer, True
+        note("response", answer.outline)
         _judge(answer, proper=proper)
 
 
@@ -39,6 +43,6 @@ def _judge(answer: Answer, *, proper: bool) -> None:
     if not answer.status and answer.error is not None and failed:
         raise answer.error
     if proper and not answer.status:
-        raise Violation(f"total: {answer.problem or 'no answer'}")
+        raise reworded(f"total: {answer.problem or 'no answer'}")
     if proper and answer.problem:
-        raise Violation(f"total: {answer.problem}, with status {answer.status}")
+        raise reworded(f"total: {answer.problem}, with status {answer.status}")

@@ -21,7 +21,7 @@ HANGS_UP: Final = (
 NOT_HTTP: Final = "the responses were not HTTP: check that the port serves plain HTTP, without TLS"
 LOGIN: Final = "the server demanded a login (401 or 407): turn authentication off for the test"
 THROTTLED: Final = "the server limited the request rate (429): turn the limit off for the test"
-FAILS: Final = "the server failed with status 5xx: see its log, and start the services behind it"
+FAILS: Final = "the server failed with status 5xx: see its log, and start the services it needs"
 REJECTS: Final = (
     "the server rejected all requests (4xx other than 404): "
     "check that it serves plain HTTP for the host localhost"

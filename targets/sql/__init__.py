@@ -39,7 +39,7 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.sql.subjects:reference",
-            summary="the farm's own normalizer, on sqlparse's lexer",
+            summary="fuzzfarm's normalizer, built on sqlparse's lexer",
             # The lexer is not instrumented. It takes the same branches for every rule, and its
             # overhead would hide superlinear growth.
             instrument=("fuzzfarm.targets.sql.reference",),
@@ -47,19 +47,19 @@ TARGET = Target(
         ),
         "proxy": Subject(
             adapter="fuzzfarm.targets.sql.subjects:proxy",
-            summary="the normalizer of the farm's MySQL proxy: one compiled expression",
+            summary="the normalizer of the reference MySQL proxy, which is one regular expression",
             instrument=("fuzzfarm.targets.sql.digests",),
         ),
         "sqlparse": Subject(
             adapter="fuzzfarm.targets.sql.subjects:sqlparse",
-            summary="sqlparse: lexer, splitter, parser, token tree, formatter",
+            summary="sqlparse's lexer, splitter, parser, token tree and formatter",
             package="sqlparse",
             instrument=("sqlparse",),
             requires=("sqlparse>=0.2",),
         ),
         "sqlglot-parse": Subject(
             adapter="fuzzfarm.targets.sql.sqlglot_parse:sqlglot_parse",
-            summary="sqlglot: every dialect parsed, written and parsed again, and into another",
+            summary="sqlglot's round trips in every dialect, and transpilation between dialects",
             package="sqlglot",
             # Nothing is instrumented. The grammars guide generation better than coverage does, and
             # dozens of modules are slow to instrument and then slow to run.
@@ -68,7 +68,7 @@ TARGET = Target(
         ),
         "sqlglot-jsonpath": Subject(
             adapter="fuzzfarm.targets.sql.sqlglot_jsonpath:sqlglot_jsonpath",
-            summary="sqlglot: JSONPath parsed, written, and in the SQL of every dialect",
+            summary="sqlglot's JSONPath parser and its JSON extraction in every dialect",
             package="sqlglot",
             instrument=("sqlglot.jsonpath",),
             requires=("sqlglot>=22",),
@@ -76,7 +76,7 @@ TARGET = Target(
         ),
         "sqlglot-optimize": Subject(
             adapter="fuzzfarm.targets.sql.sqlglot_optimize:sqlglot_optimize",
-            summary="sqlglot: a query optimized, as a whole or by one rule, has the same rows",
+            summary="sqlglot's optimizer, whole and rule by rule, which must preserve the rows",
             package="sqlglot",
             instrument=("sqlglot.optimizer.simplify", "sqlglot.optimizer.unnest_subqueries"),
             requires=("sqlglot>=10",),
@@ -84,7 +84,7 @@ TARGET = Target(
         ),
         "sql-metadata": Subject(
             adapter="fuzzfarm.targets.sql.sql_metadata:sql_metadata",
-            summary="sql-metadata: every attribute, and the same for the same statement",
+            summary="every attribute of sql-metadata's parser",
             package="sql-metadata",
             instrument=("sql_metadata",),
             requires=("sql-metadata>=2",),
@@ -94,7 +94,7 @@ TARGET = Target(
     checks={
         "total": Fuzz(
             check="fuzzfarm.targets.sql.total:check",
-            summary="any text gets an answer or the documented error; no statement an empty one",
+            summary="any text gets a correct, non-empty result or the documented error",
             grammar=GRAMMAR,
             subjects=(
                 *DIGESTS,
@@ -109,7 +109,7 @@ TARGET = Target(
         ),
         "documented": Fuzz(
             check="fuzzfarm.targets.sql.total:check",
-            summary="what a vendor documents is read, written, and read again as the same",
+            summary="syntax that a vendor documents is accepted and survives a round trip",
             grammar=DIALECTS.grammar,
             subjects=("sqlglot-parse",),
             seeds=DIALECTS.seeds,
@@ -122,27 +122,27 @@ TARGET = Target(
         ),
         "bounds": Fuzz(
             check="fuzzfarm.targets.sql.bounds:check",
-            summary="a digest is no longer than its text, but for a constant",
+            summary="a digest exceeds the length of its text by at most a constant",
             grammar=GRAMMAR,
             subjects=DIGESTS,
             weight=0.5,
         ),
         "literals": Fuzz(
             check="fuzzfarm.targets.sql.literals:check",
-            summary="other literals, comments, blanks give the same digest; no literal shows in it",
+            summary="a digest ignores literals, comments and whitespace, and leaks no literal",
             grammar=GRAMMAR,
             subjects=DIGESTS,
         ),
         "idempotent": Fuzz(
             check="fuzzfarm.targets.sql.idempotent:check",
-            summary="the digest of a digest is the same",
+            summary="normalizing a digest does not change it",
             grammar=GRAMMAR,
             subjects=DIGESTS,
             weight=0.5,
         ),
         "agree": Fuzz(
             check="fuzzfarm.targets.sql.agree:check",
-            summary="a parser sees the kind and the tables that are in a statement",
+            summary="a parser finds the right statement type and tables",
             grammar="fuzzfarm.targets.sql.sqlglot_inputs:GRAMMAR",
             subjects=("sql-metadata",),
             seeds="dialects",
@@ -151,7 +151,7 @@ TARGET = Target(
         ),
         "linear": Fuzz(
             check="fuzzfarm.targets.sql.linear:check",
-            summary="time grows no faster than a text of which parts are repeated",
+            summary="time grows at most linearly when a part of the text is repeated",
             grammar=BRIEF,
             seeds="growing",
             subjects=(*DIGESTS, "sqlparse", "sql-metadata"),
@@ -161,7 +161,7 @@ TARGET = Target(
         ),
         "sources": Fuzz(
             check="fuzzfarm.targets.sql.sqlparse_sources:check",
-            summary="bytes, streams and the command line give the same; no file is destroyed",
+            summary="bytes, streams and the command line agree, and no file is destroyed",
             grammar=BRIEF,
             subjects=("sqlparse",),
             seeds="sources",
@@ -171,16 +171,16 @@ TARGET = Target(
         ),
     },
     faults={
-        "lists-reread": Fault("each list behind IN costs another look at all before", ("linear",)),
-        "open-comment-rescans": Fault("a comment never closed is looked for again", ("linear",)),
-        "open-comment-leaks": Fault("its last letter shows in the digest", ("literals",)),
-        "list-marker-grows": Fault("a folded list is marked with dots", ("bounds",)),
-        "tight-list-stays": Fault("a list without blanks is not folded", ("literals",)),
-        "label-cuts-letters": Fault("a label ends inside a letter of several bytes", ("total",)),
-        "quoted-names-vanish": Fault("a statement of a quoted name only becomes empty", ("total",)),
-        "nesting-recurses": Fault("brackets are closed by recursion", ("total", "linear")),
-        "escape-ends-text": Fault("an escaped quote ends a text", ("literals",)),
-        "exponent-leaks": Fault("the sign of an exponent shows in the digest", ("literals",)),
-        "hexadecimal-leaks": Fault("hexadecimal digits show in the digest", ("literals",)),
+        "lists-reread": Fault("each list after IN rescans all earlier output", ("linear",)),
+        "open-comment-rescans": Fault("each unclosed comment rescans the text", ("linear",)),
+        "open-comment-leaks": Fault("an unclosed comment leaks its last character", ("literals",)),
+        "list-marker-grows": Fault("a folded list gets an ellipsis that lengthens it", ("bounds",)),
+        "tight-list-stays": Fault("a list without spaces is not folded", ("literals",)),
+        "label-cuts-letters": Fault("a label is cut inside a multi-byte character", ("total",)),
+        "quoted-names-vanish": Fault("quoted names are dropped from the digest", ("total",)),
+        "nesting-recurses": Fault("parentheses are matched recursively", ("total", "linear")),
+        "escape-ends-text": Fault("an escaped quote ends a string", ("literals",)),
+        "exponent-leaks": Fault("the sign of an exponent leaks into the digest", ("literals",)),
+        "hexadecimal-leaks": Fault("hexadecimal digits leak into the digest", ("literals",)),
     },
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fuzzfarm.targets.sql.facts import facts
 from fuzzfarm.targets.sql.implementation import Implementation, read
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -12,14 +13,24 @@ def check(data: bytes, subject: Implementation) -> None:
     text, _ = read(data)
     if subject.facts is None:
         return
+    note("sent", text)
     found = subject.facts(text)
     expected = facts(text) if found is not None else None
     if found is None or expected is None:
         return
     if found.kind != expected.kind:
         raise Violation(
-            f"agree: {expected.kind} is taken for {found.kind[:20]}", f"{text!r}: {found}"
+            f"agree: the statement type {expected.kind} is reported as {found.kind[:20]}",
+            repr(text),
+            key=f"agree: {expected.kind} is taken for {found.kind[:20]}",
+            expected=expected.kind,
+            actual=found.kind,
         )
     if found.tables != expected.tables:
         what = "invents" if found.tables - expected.tables else "misses"
-        raise Violation(f"agree: {what} a table of {expected.kind}", f"{text!r}: {found.tables}")
+        raise Violation(
+            f"agree: {what} a table of {expected.kind}",
+            repr(text),
+            expected=sorted(expected.tables),
+            actual=sorted(found.tables),
+        )

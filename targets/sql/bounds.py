@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.sql.implementation import Implementation, read
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SLACK: Final = 16
@@ -18,9 +19,10 @@ def check(data: bytes, subject: Implementation) -> None:
     line = f"{text}\n"
     copies = line * (REPEATED_CHARACTERS // len(line))
     for how, statement in (("as sent", text), ("repeated", copies)):
+        note("sent", statement)
         digest = subject.digest(statement) if subject.digest else None
         if digest is not None and len(digest) > len(statement) + SLACK:
             raise Violation(
                 f"bounds: the digest is longer than its text, {how}",
-                f"{len(digest)} characters for {len(statement)}: {text[:80]!r}",
+                f"the digest has {len(digest)} characters, and the text has {len(statement)}",
             )

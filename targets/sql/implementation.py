@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.toolkit.drawing import FromBytes
+from fuzzfarm.targets.toolkit.notes import note
 
 SEPARATOR: Final = b"\0"
 MAX_CHOICES: Final = 16
@@ -80,6 +81,15 @@ class Implementation:
     """Returns a statement's type and tables, or None if the subject does not support it."""
     modules: tuple[str, ...] = ()
     """The modules whose code belongs to the subject."""
+    options: Mapping[str, Callable[[Choices], object]] = dataclasses.field(default_factory=dict)
+    """For crash reports: the functions that decode an operation's option bytes, by its name."""
+
+    def note_call(self, name: str, text: str, options: bytes) -> None:
+        """Record an operation with its text and options for the crash report."""
+        note("operation", name)
+        note("sent", text)
+        if name in self.options:
+            note("options", lambda: self.options[name](Choices(options)))
 
     def chosen(self, text: str, choices: Choices) -> str:
         """Return the name of the operation that the next option byte selects.

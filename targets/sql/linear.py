@@ -69,6 +69,7 @@ def check(data: bytes, subject: Implementation) -> None:
         name = "parse"
     grown = choices.choice((_whole, _marked, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
+    subject.note_call(name, text, choices.rest())
     if resource.steady or resource.every >= resource.NEVER:
         run(_encoded(text))
         return

@@ -12,7 +12,8 @@ from typing import Final
 from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Implementation, read
 from fuzzfarm.targets.sql.scan import Piece
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 WORDS: Final = ("zqvjx", "wkzpq", "xjqwz", "qzkvw")
 """The markers for replacement strings. The first that does not occur in the text is used."""
@@ -24,6 +25,7 @@ FORMS: Final = ("{}", "{}.25", "{}e7", "{}.5E-3", "{}e+12")
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if the digest depends on a literal or contains it."""
     text, _ = read(data)
+    note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
         return
@@ -31,16 +33,19 @@ def check(data: bytes, subject: Implementation) -> None:
     word, number = _absent(WORDS, text), _absent(NUMBERS, text)
     other = _Other(word, number, FORMS[zlib.crc32(data) % len(FORMS)])
     changed = "".join(map(other, pieces))
+    note("sent with other literals", changed)
     changed_digest = subject.digest(changed)
     if changed_digest is not None:
         for kind, marker in (("text", word), ("number", number)):
             if marker in changed_digest:
-                raise Violation(f"literals: a {kind} shows in the digest", repr(changed[:120]))
+                raise reworded(
+                    f"literals: a {kind} shows in the digest",
+                    f"the digest is {changed_digest[:120]!r}",
+                )
     if changed_digest != digest:
         kind = _guilty(pieces, other, digest, subject)
-        raise Violation(
-            f"literals: another {kind} changes the digest",
-            f"{text[:80]!r} and {changed[:80]!r}: {digest[:80]!r}",
+        raise reworded(
+            f"literals: another {kind} changes the digest", expected=digest, actual=changed_digest
         )
     if subject.folds:
         _require_folded(pieces, digest, subject)
@@ -97,10 +102,12 @@ def _guilty(pieces: list[Piece], other: _Other, digest: str, subject: Implementa
 def _require_folded(pieces: list[Piece], digest: str, subject: Implementation) -> None:
     assert subject.digest is not None
     for what, longer in _longer(pieces):
+        note("sent with a longer list", longer)
         if subject.digest(longer) != digest:
-            raise Violation(
+            raise reworded(
                 f"literals: another number of {what} changes the digest",
-                f"{longer[:120]!r}: {digest[:80]!r}",
+                expected=digest,
+                actual=subject.digest(longer),
             )
 
 

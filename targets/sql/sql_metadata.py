@@ -16,7 +16,7 @@ from typing import Any, Final
 from fuzzfarm.targets.sql.answers import answers
 from fuzzfarm.targets.sql.dialects import grammar
 from fuzzfarm.targets.sql.implementation import Choices, Facts, Implementation, Operation
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.sql.wording import reworded
 
 ATTRIBUTES: Final = (
     *("tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases"),
@@ -134,11 +134,13 @@ class _Metadata:
         value = expected.values[name]
         found = self._ask(self._make(text), name)
         if found == "refused":
-            raise Violation(f"answers: {expected.kind} is refused", f"{name}: {text!r}")
+            raise reworded(
+                f"answers: {expected.kind} is refused", f"when {name} of {text!r} is read"
+            )
         wrong = _difference(value, _comparable(found, value), expected.roles)
         if wrong:
             told = f"answers: {name} of {expected.kind} {wrong}"
-            raise Violation(told, f"{found}, expected {value}: {text!r}")
+            raise reworded(told, repr(text), expected=value, actual=found)
         return None
 
     def order(self, text: str, choices: Choices) -> str | None:
@@ -157,7 +159,12 @@ class _Metadata:
             told = (
                 "a refusal comes only once" if once else f"{name} depends on what was asked before"
             )
-            raise Violation(f"order: {told}", f"{before}, {name}: {alone} {after}: {text!r}")
+            raise reworded(
+                f"order: {told}",
+                f"{name} is read after {before} for {text!r}",
+                expected=alone,
+                actual=after,
+            )
         return None
 
     def _require_same(self, text: str, other: str, names: dict[str, str], how: str) -> None:
@@ -166,9 +173,11 @@ class _Metadata:
         for name, value in before.items():
             expected = _mapped(value, names)
             if expected != after[name] and _is_known(text):
-                raise Violation(
+                raise reworded(
                     f"variant: {name} is another {how}",
-                    f"{after[name]}, expected {expected}: {text!r}",
+                    f"{text!r} was changed to {other!r}",
+                    expected=expected,
+                    actual=after[name],
                 )
 
     def facts(self, text: str) -> Facts | None:

@@ -8,6 +8,8 @@ from fuzzfarm.targets.sql.dialects import DIALECTS
 from fuzzfarm.targets.sql.implementation import Choices, Implementation
 from fuzzfarm.targets.sql.jsonpaths import PATHS
 from fuzzfarm.targets.sql.sqlglot_parse import Sqlglot
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -42,7 +44,7 @@ class _Paths:
         except Exception as error:
             # Any undocumented error is a finding. Its key includes the cause.
             told = f"jsonpath: {type(error).__name__} within {unfinished(text)}"
-            raise Violation(told, f"{text!r}: {error!r}") from None
+            raise reworded(told, f"{text!r}: {error!r}") from None
 
     def path(self, text: str, _choices: Choices) -> str | None:
         """Check that a path is rejected with the documented error or survives a round trip."""
@@ -51,7 +53,7 @@ class _Paths:
         except self._sqlglot.refused as error:
             if _is_plain(text):
                 reason = str(error).partition(".")[0].partition("at index")[0].strip()
-                raise Violation(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
+                raise reworded(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
             return None
         # Sqlglot writes the path as an SQL string literal.
         written = tree.sql()[1:-1].replace("''", "'")
@@ -59,10 +61,18 @@ class _Paths:
             again = self._read(written)
         except self._sqlglot.refused as error:
             if _is_plain(text):
-                raise Violation("jsonpath: cannot read what it writes", repr(error)) from None
+                raise Violation(
+                    "jsonpath: sqlglot cannot parse a path that it wrote",
+                    f"{written!r}: {error!r}",
+                    key="jsonpath: cannot read what it writes",
+                ) from None
             return None
         if again != tree and _is_plain(text):
-            raise Violation("jsonpath: another path comes back", f"{text!r} {written!r}")
+            raise Violation(
+                "jsonpath: a round trip changes the path",
+                f"{text!r} became {written!r}",
+                key="jsonpath: another path comes back",
+            )
         return None
 
     def extract(self, text: str, choices: Choices) -> str | None:
@@ -72,6 +82,7 @@ class _Paths:
         target = choices.choice(DIALECTS)
         if name not in sqlglot.dialects or target not in sqlglot.dialects:
             return None
+        note("source and target dialect", (name, target))
         dialect = sqlglot.dialects[name]
         exp = self._exp
         try:
@@ -85,7 +96,7 @@ class _Paths:
         except sqlglot.refused as error:
             if _is_plain(text):
                 told = f"jsonpath: {target or 'sqlglot'} refuses an extraction that it wrote"
-                raise Violation(told, f"{text!r} became {written!r}: {error}") from None
+                raise reworded(told, f"{text!r} became {written!r}: {error}") from None
         return None
 
 

@@ -12,7 +12,8 @@ from typing import Any, Final
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation
 from fuzzfarm.targets.sql.rows import QUERIES, SCHEMA, Database
 from fuzzfarm.targets.sql.sqlglot_parse import Sqlglot, reason
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 RULES: Final = ("optimize", "qualify", "simplify", "normalize", "unnest_subqueries")
 ADDING: Final = frozenset(("tsql", "fabric"))
@@ -49,7 +50,7 @@ class _Optimizer:
         except (self._sqlglot.refused, IndexError) as error:
             if known:
                 told = f"optimize: the query is refused: {reason(error)}"
-                raise Violation(told, f"{text!r}: {error}") from None
+                raise reworded(told, f"{text!r}: {error}") from None
             return None
         if rule is None:
             return None
@@ -60,7 +61,7 @@ class _Optimizer:
         except self._sqlglot.refused as error:
             if known and not _is_ambiguous(error):
                 told = f"optimize: {name} refuses a query: {type(error).__name__}"
-                raise Violation(told, f"{text!r}: {error}") from None
+                raise reworded(told, f"{text!r}: {error}") from None
             return None
         if known:
             self._compare(f"optimize: {name}", text, written)
@@ -73,6 +74,7 @@ class _Optimizer:
         """
         sqlglot = self._sqlglot
         name = choices.choice(list(sqlglot.dialects))
+        note("dialect", name)
         if name in ADDING and "||" in text:
             return None
         known = QUERIES.match(text, "query") is not None
@@ -88,7 +90,7 @@ class _Optimizer:
         except sqlglot.refused as error:
             if known:
                 told = f"through: {name or 'sqlglot'} refuses what is written: {reason(error)}"
-                raise Violation(told, f"{text!r} became {there!r}: {error}") from None
+                raise reworded(told, f"{text!r} became {there!r}: {error}") from None
             return None
         # sqlglot keeps unknown functions unchanged, so a new unknown function cannot translate
         # back.
@@ -107,12 +109,17 @@ class _Optimizer:
             if "interrupted" in str(error):
                 return
             what = f"{told} makes what SQLite cannot run{_missing(error)}"
-            raise Violation(what, f"{text!r} became {written!r}: {error}") from None
+            raise reworded(what, f"{text!r} became {written!r}: {error}") from None
         if before != after:
             what = "fewer" if sum(after.values()) < sum(before.values()) else "more"
             if sum(after.values()) == sum(before.values()):
                 what = "other"
-            raise Violation(f"{told} gives {what} rows", f"{text!r} became {written!r}")
+            raise reworded(
+                f"{told} gives {what} rows",
+                f"{text!r} became {written!r}",
+                expected=dict(before),
+                actual=dict(after),
+            )
 
 
 def _unknown(trees: list[Any]) -> set[str]:

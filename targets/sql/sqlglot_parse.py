@@ -19,6 +19,8 @@ from fuzzfarm.targets.sql.dialects import BACKSLASHES, DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation
 from fuzzfarm.targets.sql.productions import Match
 from fuzzfarm.targets.sql.sqlglot_trees import COMMENT, lost_names, regrouped
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNWRITTEN: Final = re.compile(r"(?:Unsupported expression type |class '[\w.]+\.)(\w+)")
@@ -76,7 +78,11 @@ class Sqlglot:
             node = _UNWRITTEN.search(str(error))
             if node is None:
                 raise
-            raise Violation(f"write: no SQL for {node[1]}", f"{name}: {error!r}") from None
+            raise Violation(
+                f"write: the generator cannot write a {node[1]} node",
+                f"{name}: {error!r}",
+                key=f"write: no SQL for {node[1]}",
+            ) from None
 
 
 def sqlglot_parse() -> Implementation:
@@ -100,6 +106,7 @@ class RoundTrip:
         sqlglot = self._sqlglot
         name = sqlglot.pick(choices)
         way = choices.choice(WAYS)
+        note("dialect and mode", (name, way))
         try:
             trees = sqlglot.parse(text, name)
         except sqlglot.refused as error:
@@ -117,7 +124,7 @@ class RoundTrip:
             told = f"roundtrip: {name or 'sqlglot'}: {problem[0]}"
             if self._is_by_comment(text, name, way):
                 told = "roundtrip: what is written can be read only without its comments"
-            raise Violation(told, f"{text!r} became {written!r}: {problem[1]}")
+            raise reworded(told, f"{text!r} became {written!r}: {problem[1]}")
         return None
 
     def _is_by_comment(self, text: str, name: str, way: str) -> bool:
@@ -146,7 +153,7 @@ class RoundTrip:
                 pass
             else:
                 told = "documented SQL is refused only where a comment stands"
-        raise Violation(f"accept: {told}", f"{name}: {text!r}: {error}")
+        raise reworded(f"accept: {told}", f"{name}: {text!r}: {error}")
 
     def _problem(
         self, text: str, trees: list[Any], written: str, name: str, way: str
@@ -201,6 +208,7 @@ class Transpile:
         """Transpile between the two dialects that the input selects."""
         sqlglot = self._sqlglot
         source, target = sqlglot.pick(choices), sqlglot.pick(choices)
+        note("source and target dialect", (source, target))
         try:
             trees = sqlglot.parse(text, source)
             written = sqlglot.write(trees, target)
@@ -214,13 +222,19 @@ class Transpile:
         except sqlglot.refused as error:
             if "?" not in text and grammar("").match(text) is not None:
                 raise Violation(
-                    f"transpile: {target or 'sqlglot'} refuses what {_node(trees)} becomes",
+                    f"transpile: {target or 'sqlglot'} cannot parse a transpiled {_node(trees)}",
                     f"from {source}: {text!r} became {written!r}: {error}",
+                    key=f"transpile: {target or 'sqlglot'} refuses what {_node(trees)} becomes",
                 ) from None
             return None
         before, after = _strings(trees), _strings(again)
         if before and not set(before) <= set(after) and _plain(text, source):
-            raise Violation(f"{told}: a string changes", f"{text!r} became {written!r}")
+            raise Violation(
+                f"{told}: a string changes",
+                f"{text!r} became {written!r}",
+                expected=before,
+                actual=after,
+            )
         return None
 
 

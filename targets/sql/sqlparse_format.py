@@ -21,6 +21,7 @@ from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.room import little_room
 from fuzzfarm.targets.sql.scan import Piece
+from fuzzfarm.targets.sql.wording import reworded
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Options = dict[str, Any]
@@ -84,7 +85,9 @@ def format_(text: str, choices: Choices) -> None:
     except SQLParseError:
         return
     if not isinstance(result, str):
-        raise Violation("format: the result is no text")
+        raise Violation(
+            "format: the result is not a string", key="format: the result is no text", actual=result
+        )
     language = options.pop("output_format", "sql")
     if language != "sql":
         _require_source(text, result, options, _READERS[language])
@@ -94,12 +97,18 @@ def format_(text: str, choices: Choices) -> None:
 
 def misuse(text: str, choices: Choices) -> None:
     """Format with invalid option values, which may raise only the documented SQLParseError."""
+    options = drawn_invalid(choices)
+    with contextlib.suppress(SQLParseError), little_room(ROOM):
+        sqlparse.format(text, **options)
+
+
+def drawn_invalid(choices: Choices) -> Options:
+    """Read one to three format options with invalid values from the option bytes."""
     options: Options = {}
     for _ in range(1 + choices.integer(0, 2)):
         name = choices.choice(NAMES)
         options[name] = choices.choice(MEANINGLESS)
-    with contextlib.suppress(SQLParseError), little_room(ROOM):
-        sqlparse.format(text, **options)
+    return options
 
 
 def drawn(choices: Choices) -> Options:
@@ -128,7 +137,9 @@ def require_kept(text: str, result: str, options: Options) -> None:
         if _broken(text, sqlparse.format(text, **fewer), fewer) == broken:
             needed = fewer
     how = ", ".join(name for name in needed if name not in _MINOR)
-    raise Violation(f"format: {broken}, by {how or 'default'}", f"{text[:80]!r}: {result[:80]!r}")
+    raise reworded(
+        f"format: {broken}, by {how or 'default'}", f"{text[:80]!r} became {result[:80]!r}"
+    )
 
 
 def _broken(text: str, result: str, options: Options) -> str:
@@ -201,8 +212,10 @@ def _require_source(text: str, result: str, options: Options, reader: Callable[[
     if ink(value) != ink(plain):
         how = ", strip_comments" if options.get("strip_comments") else ""
         raise Violation(
-            f"format: {reader.__name__} source gives another text{how}",
-            f"{value[:80]!r}: {plain[:80]!r}",
+            f"format: the generated {reader.__name__} code evaluates to different SQL{how}",
+            key=f"format: {reader.__name__} source gives another text{how}",
+            expected=plain,
+            actual=value,
         )
 
 
@@ -216,7 +229,11 @@ def python(source: str) -> str:
         opening = gap.end()
         closing = _PYTHON_TEXT.match(source, opening)
         if closing is None:
-            raise Violation("format: a text in python source ends elsewhere", source[at : at + 40])
+            raise Violation(
+                "format: the generated Python code has a misquoted string",
+                source[at : at + 40],
+                key="format: a text in python source ends elsewhere",
+            )
         at = closing.end()
         values.append(_unescaped(source[opening + 1 : at - 1], _PYTHON_ESCAPES))
     try:
@@ -224,7 +241,11 @@ def python(source: str) -> str:
         ast.parse(source.replace("\0", " "))
     except (SyntaxError, ValueError, MemoryError) as error:
         reason = "a text over lines" if "unterminated" in str(error) else "its layout"
-        raise Violation(f"format: python source is no Python for {reason}", str(error)) from None
+        raise Violation(
+            "format: the generated Python code is a syntax error",
+            str(error),
+            key=f"format: python source is no Python for {reason}",
+        ) from None
     return "".join(values)
 
 
@@ -236,11 +257,19 @@ def php(source: str) -> str:
         at += len(source[at:]) - len(source[at:].lstrip())
         opening = _PHP.match(source, at)
         if opening is None:
-            raise Violation("format: php source does more than assign a text", source[at : at + 40])
+            raise Violation(
+                "format: the generated PHP code does more than assign a string",
+                source[at : at + 40],
+                key="format: php source does more than assign a text",
+            )
         value, at = _php_text(source, opening.end())
         values.append(value)
         if source[at : at + 1] != ";":
-            raise Violation("format: a text in php source ends too early", source[at : at + 40])
+            raise Violation(
+                "format: a string in the generated PHP code ends too early",
+                source[at : at + 40],
+                key="format: a text in php source ends too early",
+            )
         at += 1
     return "".join(values)
 
@@ -249,9 +278,16 @@ def _php_text(source: str, at: int) -> tuple[str, int]:
     """Return the value of a double-quoted PHP string and the offset after it."""
     found = _PHP_TEXT.match(source, at)
     if found is None:
-        raise Violation("format: a text in php source is never closed")
+        raise Violation(
+            "format: a string in the generated PHP code is never closed",
+            key="format: a text in php source is never closed",
+        )
     if _PHP_VARIABLE.search(found[1]):
-        raise Violation("format: php source has a variable in a text", found[1][:80])
+        raise Violation(
+            "format: a string in the generated PHP code interpolates a variable",
+            found[1][:80],
+            key="format: php source has a variable in a text",
+        )
     return _unescaped(found[1], _PHP_ESCAPES), found.end()
 
 

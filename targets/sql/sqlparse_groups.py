@@ -15,6 +15,7 @@ from sqlparse import tokens
 from fuzzfarm.targets.sql.groupings import match as match_statement
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.productions import Match
+from fuzzfarm.targets.sql.wording import reworded
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLASSES: Final[Mapping[str, str]] = {
@@ -45,7 +46,7 @@ def groups(text: str, _choices: Choices) -> None:
         if group is None:
             blanks = " between other blanks" if _OTHER_BLANKS.search(inside) else ""
             told = f"groups: no {wanted} is made of {_told(part, text)} in {above}{blanks}"
-            raise Violation(told, f"{inside!r} in {text!r}")
+            raise reworded(told, f"{inside!r} in {text!r}")
         _require_answers(part, group, text)
 
 
@@ -54,13 +55,26 @@ def _require_kinds(text: str) -> None:
     (statement,) = sqlparse.parse(text)
     verb = text.split(maxsplit=1)[0]
     if statement.get_type() != verb:
-        raise Violation(f"groups: get_type does not answer {verb}", statement.get_type())
+        raise Violation(
+            f"groups: get_type does not return {verb}",
+            key=f"groups: get_type does not answer {verb}",
+            expected=verb,
+            actual=statement.get_type(),
+        )
     for token in statement.flatten():
         word = token.value.split(maxsplit=1)[0] if token.value.strip() else ""
         if word.islower() and word.isidentifier() and token.ttype not in tokens.Name:
-            raise Violation("groups: a name is none", f"{word!r} is {token.ttype} in {text!r}")
+            raise Violation(
+                "groups: a name is not tokenized as a name",
+                f"{word!r} is {token.ttype} in {text!r}",
+                key="groups: a name is none",
+            )
         if word.isupper() and word.isalpha() and token.ttype in (tokens.Name, tokens.Error):
-            raise Violation(f"groups: {word} is taken for a name", repr(text))
+            raise Violation(
+                f"groups: the keyword {word} is tokenized as a name",
+                repr(text),
+                key=f"groups: {word} is taken for a name",
+            )
 
 
 def _all(text: str) -> Iterator[Any]:
@@ -113,7 +127,13 @@ def _require_answers(part: Match, group: Any, text: str) -> None:
         case _:
             return
     if answer != wanted:
-        raise Violation(f"groups: a {part.rule} answers otherwise", f"{answer} of {inside!r}")
+        raise Violation(
+            f"groups: an accessor of the {part.rule} group returns a wrong result",
+            repr(inside),
+            key=f"groups: a {part.rule} answers otherwise",
+            expected=wanted,
+            actual=answer,
+        )
 
 
 def _nested(part: Match, text: str) -> int:

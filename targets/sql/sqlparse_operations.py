@@ -56,7 +56,11 @@ def operations() -> dict[str, Operation]:
 def lex(text: str, _choices: Choices) -> None:
     """Check that the lexer's tokens join to the text."""
     if "".join(value for _, value in lexer.tokenize(text)) != text:
-        raise Violation("total: the tokens of sqlparse do not join to the text")
+        raise Violation(
+            "total: the tokens of sqlparse do not join to the text",
+            expected=text,
+            actual="".join(value for _, value in lexer.tokenize(text)),
+        )
 
 
 def parse(text: str, _choices: Choices) -> None:
@@ -72,7 +76,11 @@ def _parsed(text: str) -> tuple[Any, ...]:
         return ()
     joined = "".join(map(str, statements))
     if not text.startswith(joined) or text[len(joined) :].strip():
-        raise Violation("total: the statements of sqlparse.parse do not join to the text")
+        raise Violation(
+            "total: the statements of sqlparse.parse do not join to the text",
+            expected=text,
+            actual=joined,
+        )
     return statements
 
 
@@ -84,11 +92,14 @@ def walk(text: str, choices: Choices) -> None:
         _require_type(statement)
         _require_list(statement)
         if statement.get_type() is None:
-            raise Violation("total: get_type answers nothing")
+            raise Violation("total: get_type returns None", key="total: get_type answers nothing")
         for token in _all(statement):
             _ask(token, choices)
             if token.has_ancestor(statement) != (token is not statement):
-                raise Violation("total: has_ancestor does not know the statement of a token")
+                raise Violation(
+                    "total: has_ancestor is wrong about a token's statement",
+                    key="total: has_ancestor does not know the statement of a token",
+                )
             if nested and token.is_group:
                 _require_grouped(token)
         if choices.flag():
@@ -120,7 +131,10 @@ def _require_grouped(group: Any) -> None:
     own = 1 if type(group).__name__ == "Parenthesis" else 0
     opened = sum(token.ttype is tokens.Punctuation and token.value == "(" for token in group.tokens)
     if opened > own:
-        raise Violation("total: a bracket is closed, but no Parenthesis")
+        raise Violation(
+            "total: balanced parentheses are not grouped as a Parenthesis",
+            key="total: a bracket is closed, but no Parenthesis",
+        )
 
 
 def _all(statement: Any) -> Iterable[Any]:
@@ -132,12 +146,19 @@ def _all(statement: Any) -> Iterable[Any]:
         if token.is_group:
             waiting += reversed(token.tokens)
             if any(child.parent is not token for child in token.tokens):
-                raise Violation("total: a token in the tree of sqlparse has another parent")
+                raise Violation(
+                    "total: a token in sqlparse's tree has the wrong parent",
+                    key="total: a token in the tree of sqlparse has another parent",
+                )
         else:
             leaves.append(token.value)
         yield token
     if "".join(leaves) != str(statement):
-        raise Violation("total: the leaves of a statement do not join to it")
+        raise Violation(
+            "total: the leaves of a statement do not join to it",
+            expected=str(statement),
+            actual="".join(leaves),
+        )
 
 
 def _ask(token: Any, choices: Choices) -> None:
@@ -186,7 +207,9 @@ def _require_type(statement: Any) -> None:
     verb = pieces[0].text.upper()
     found = statement.get_type()
     if verb in _TYPES and verb.isascii() and found != verb:
-        raise Violation("total: get_type is not the verb of the statement", f"{found} for {verb}")
+        raise Violation(
+            "total: get_type is not the verb of the statement", expected=verb, actual=found
+        )
 
 
 def _require_list(statement: Any) -> None:
@@ -197,9 +220,19 @@ def _require_list(statement: Any) -> None:
     columns = listed[1].split(", ")
     lists = [token for token in statement.tokens if type(token).__name__ == "IdentifierList"]
     if not lists or str(lists[0]).strip() != listed[1]:
-        raise Violation("total: a list of columns is no IdentifierList", listed[1])
+        raise Violation(
+            "total: a list of columns is not grouped as an IdentifierList",
+            listed[1],
+            key="total: a list of columns is no IdentifierList",
+        )
     if len(list(lists[0].get_identifiers())) != len(columns):
-        raise Violation("total: get_identifiers finds another number of columns", listed[1])
+        raise Violation(
+            "total: get_identifiers returns the wrong number of columns",
+            listed[1],
+            key="total: get_identifiers finds another number of columns",
+            expected=len(columns),
+            actual=len(list(lists[0].get_identifiers())),
+        )
 
 
 def _is_operand(piece: Piece) -> bool:
@@ -211,12 +244,20 @@ def _require_names(identifier: Any) -> None:
     text = str(identifier)
     aliased = _ALIASED.fullmatch(text)
     if aliased and identifier.get_alias() != aliased[1]:
-        raise Violation("total: get_alias is not the alias", f"{identifier.get_alias()} of {text}")
+        raise Violation(
+            "total: get_alias is not the alias",
+            text,
+            expected=aliased[1],
+            actual=identifier.get_alias(),
+        )
     if _DOTTED.fullmatch(text):
         name = identifier.get_real_name()
         if name != text.rpartition(".")[2]:
             raise Violation(
-                "total: get_real_name is not the last of the names", f"{name} of {text}"
+                "total: get_real_name is not the last of the names",
+                text,
+                expected=text.rpartition(".")[2],
+                actual=name,
             )
 
 
@@ -225,5 +266,9 @@ def _require_arguments(function: Any) -> None:
     text = str(function)
     if _CALL.fullmatch(text) and len(found) != text.count(",") + 1:
         raise Violation(
-            "total: get_parameters finds another number of arguments", f"{found} in {text}"
+            "total: get_parameters returns the wrong number of arguments",
+            text,
+            key="total: get_parameters finds another number of arguments",
+            expected=text.count(",") + 1,
+            actual=len(found),
         )

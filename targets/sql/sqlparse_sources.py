@@ -20,6 +20,7 @@ from sqlparse.exceptions import SQLParseError
 
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ENCODINGS: Final = ("utf-8", "latin-1", "cp1251", "gbk", "utf-16")
@@ -69,16 +70,25 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
         "bytes of UTF-8": (text.encode(),),
         "bytes with their encoding": (source, encoding),
     }
+    note("sent", source)
+    note("encoding", encoding)
     expected = sqlparse.split(text)
     for name, arguments in others.items():
         if (found := sqlparse.split(*arguments)) != expected:
-            raise Violation(f"sources: other statements from {name}", f"{found} for {expected}")
+            raise Violation(
+                f"sources: split returns different statements for {name}",
+                key=f"sources: other statements from {name}",
+                expected=expected,
+                actual=found,
+            )
 
 
 def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     call, options = choices.choice(tuple(CALLS)), choices.choice(tuple(OPTIONS))
     text = result = source.decode(encoding)
     code, places = CALLS[call]
+    note("command", f"sqlformat {call} {options} --encoding {encoding}")
+    note("content of a, b and stdin", source)
     try:
         result = sqlparse.format(text, **OPTIONS[options])
         result.encode(encoding)
@@ -96,13 +106,28 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
         return
     found = {name: (folder / name).read_bytes().decode(encoding) for name in "ab"}
     for name, held in {**found, PRINTED: printed}.items():
-        told = f"{call} {options}, {encoding}: {name} is {held[:80]!r}"
         if name in places and held != result:
-            raise Violation("sources: sqlformat writes another text than format gives", told)
+            raise Violation(
+                "sources: sqlformat's output differs from sqlparse.format",
+                f"in {name}",
+                key="sources: sqlformat writes another text than format gives",
+                expected=result,
+                actual=held,
+            )
         if name in found and name not in places and held != text:
-            raise Violation("sources: sqlformat destroys a file", told)
+            raise Violation(
+                "sources: sqlformat destroys a file",
+                f"the file {name} must stay unchanged",
+                expected=text,
+                actual=held,
+            )
     if ended != code:
-        raise Violation("sources: sqlformat ends with a wrong code", f"{call}: {ended} for {code}")
+        raise Violation(
+            "sources: sqlformat exits with the wrong code",
+            key="sources: sqlformat ends with a wrong code",
+            expected=code,
+            actual=ended,
+        )
 
 
 @functools.cache

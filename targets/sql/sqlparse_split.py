@@ -36,7 +36,12 @@ def split(text: str, choices: Choices) -> None:
     if options:
         expected, found = expected.replace(";", ""), found.replace(";", "")
     if expected != found:
-        raise Violation("split: the parts do not join to the text", f"{len(parts)} parts")
+        raise Violation(
+            "split: the parts do not join to the text",
+            "whitespace is ignored",
+            expected=expected,
+            actual=found,
+        )
     if not options and is_plain(text):
         _require_cuts(text, parts)
 
@@ -64,8 +69,16 @@ def _require_cuts(text: str, parts: list[str]) -> None:
             continue
         if len(words) < len(expected.words):
             blocks = " in ".join(reversed(_around(expected, len(words))))
-            raise Violation(f"split: a statement is cut within {blocks}", repr(parts[:4]))
-        raise Violation(f"split: no cut behind {_ending(expected)}", repr(parts[:4]))
+            raise Violation(
+                f"split: a statement is split inside {blocks}",
+                repr(parts[:4]),
+                key=f"split: a statement is cut within {blocks}",
+            )
+        raise Violation(
+            f"split: no split after {_ending(expected)}",
+            repr(parts[:4]),
+            key=f"split: no cut behind {_ending(expected)}",
+        )
 
 
 def _around(part: Part, at: int) -> tuple[str, ...]:

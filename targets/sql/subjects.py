@@ -45,6 +45,12 @@ def proxy() -> Implementation:
 
 def sqlparse() -> Implementation:
     """Return the adapter for sqlparse's lexer, splitter, parser, token tree and formatter."""
+    from fuzzfarm.targets.sql.sqlparse_format import drawn, drawn_invalid
     from fuzzfarm.targets.sql.sqlparse_operations import operations
 
-    return Implementation(name="sqlparse", operations=operations(), modules=("sqlparse",))
+    return Implementation(
+        name="sqlparse",
+        operations=operations(),
+        modules=("sqlparse",),
+        options={"format": drawn, "misuse": drawn_invalid},
+    )

@@ -73,6 +73,7 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
     text, choices = read(data)
     name = subject.chosen(text, choices)
     operation, options = subject.operations[name], choices.rest()
+    subject.note_call(name, text, options)
     result: object = None
 
     def run(_: bytes) -> None:
@@ -90,8 +91,16 @@ def _require_answer(name: str, text: str, result: object) -> None:
     if not isinstance(result, str):
         return
     if not result.strip() and not is_blank(text):
-        raise Violation(f"total: {name} leaves nothing of a statement", repr(text[:80]))
+        raise Violation(
+            f"total: {name} returns an empty result for a statement",
+            repr(text[:80]),
+            key=f"total: {name} leaves nothing of a statement",
+        )
     try:
         result.encode("utf-8")
     except UnicodeEncodeError as error:
-        raise Violation(f"total: {name} gives no valid UTF-8", str(error)) from None
+        raise Violation(
+            f"total: the result of {name} cannot be encoded as UTF-8",
+            str(error),
+            key=f"total: {name} gives no valid UTF-8",
+        ) from None

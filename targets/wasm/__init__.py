@@ -17,12 +17,12 @@ TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.wasm.subjects:reference",
-            summary="the farm's own function loader, validator and interpreter",
+            summary="fuzzfarm's function loader, validator and interpreter",
             instrument=(*GUIDE, "fuzzfarm.targets.wasm.reader", "fuzzfarm.targets.wasm.reference"),
         ),
         "wasmtime": Subject(
             adapter="fuzzfarm.targets.wasm.subjects:wasmtime",
-            summary="wasmtime: validate, compile, deserialize, run",
+            summary="wasmtime's validation, compilation, deserialization and execution",
             package="wasmtime",
             instrument=GUIDE,
             requires=("wasmtime>=0.29",),
@@ -30,7 +30,7 @@ TARGET = Target(
         ),
         "pywasm": Subject(
             adapter="fuzzfarm.targets.wasm.subjects:pywasm",
-            summary="pywasm, an interpreter in Python",
+            summary="pywasm, an interpreter written in Python",
             package="pywasm",
             # pywasm's one large function takes seconds to instrument and then runs at a third of
             # its speed.
@@ -42,7 +42,7 @@ TARGET = Target(
     checks={
         "differential": Fuzz(
             check="fuzzfarm.targets.wasm.differential:check",
-            summary="every instruction computes what the specification says",
+            summary="results, traps and state match the reference interpreter",
             grammar="fuzzfarm.targets.wasm.grammar:GRAMMAR",
             timeout_s=3.0,
             memory_mib=MEMORY_MIB,
@@ -50,20 +50,20 @@ TARGET = Target(
         ),
         "embedding": Fuzz(
             check="fuzzfarm.targets.wasm.embedding:check",
-            summary="a host reads, changes and interrupts what a module exports",
+            summary="the host API reads and changes exports and interrupts calls correctly",
             subjects=("reference", "wasmtime"),
             grammar="fuzzfarm.targets.wasm.grammar:EMBEDDED",
             memory_mib=MEMORY_MIB,
         ),
         "load": Fuzz(
             check="fuzzfarm.targets.wasm.load:check",
-            summary="accepted exactly when valid, in every way of loading",
+            summary="every way of loading accepts a module exactly if it is valid",
             grammar="fuzzfarm.targets.wasm.grammar:LOADED",
             memory_mib=MEMORY_MIB,
         ),
         "limits": Fuzz(
             check="fuzzfarm.targets.wasm.limits:check",
-            summary="fuel, memory, tables, stack and time stop a hostile module",
+            summary="limits on fuel, memory, tables, stack and time stop a hostile module",
             subjects=("reference", "wasmtime"),
             grammar="fuzzfarm.targets.wasm.grammar:HOSTILE",
             memory_mib=MEMORY_MIB,
@@ -71,19 +71,21 @@ TARGET = Target(
     },
     faults={
         "text-format": Fault("the text format is accepted", ("load",)),
-        "trailing-bytes": Fault("bytes behind the end of a section are accepted", ("load",)),
-        "leb-overlong": Fault("a number longer than its type allows is accepted", ("load",)),
+        "trailing-bytes": Fault("extra bytes at the end of a section are accepted", ("load",)),
+        "leb-overlong": Fault("an overlong LEB128 number is accepted", ("load",)),
         "section-order": Fault("sections in any order are accepted", ("load",)),
-        "size-limit": Fault("one byte above the largest size is accepted", ("load",)),
-        "import-kinds": Fault("only imported functions are held to the allow-list", ("load",)),
-        "section-allocation": Fault("memory is reserved for sizes not checked", ("load",)),
-        "hash-of-text": Fault("the hash is of the bytes decoded as text", ("load",)),
-        "missing-export": Fault("calling a handler that is missing succeeds", ("load",)),
+        "size-limit": Fault("a module one byte over the size limit is accepted", ("load",)),
+        "import-kinds": Fault("imports other than functions bypass the allow-list", ("load",)),
+        "section-allocation": Fault("memory is allocated for an unchecked size", ("load",)),
+        "hash-of-text": Fault("the module is decoded as text before hashing", ("load",)),
+        "missing-export": Fault("calling a missing handler succeeds", ("load",)),
         "rotate-unmasked": Fault("a rotation by 64 or more is wrong", ("differential",)),
-        "division-rounds-down": Fault("i32.div_s rounds down, not to zero", ("differential",)),
+        "division-rounds-down": Fault(
+            "i32.div_s rounds down instead of toward zero", ("differential",)
+        ),
         "minimum-of-zeros": Fault("f32.min forgets the sign of a zero", ("differential",)),
-        "host-write-cut": Fault("a write beyond the end of memory is cut", ("embedding",)),
-        "host-zero-boxed": Fault("a global of zero is read as a box", ("embedding",)),
+        "host-write-cut": Fault("a host write past the end of memory is truncated", ("embedding",)),
+        "host-zero-boxed": Fault("a zero global is returned in a wrapper object", ("embedding",)),
         "memory-limit": Fault("memory grows beyond the budget", ("limits",)),
     },
 )

@@ -15,6 +15,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import blame, constants
 from fuzzfarm.targets.wasm.decoder import decode
@@ -72,7 +73,11 @@ def check(data: bytes, subject: Engine) -> None:
     except Unlinkable:
         return
     except Refused as refused:
-        raise Violation("differential: a valid module is refused", str(refused)) from refused
+        raise Violation(
+            "differential: a valid module is rejected",
+            str(refused),
+            key="differential: a valid module is refused",
+        ) from refused
     theirs = program if isinstance(program, Outcome) else Outcome("values")
     _require_same(mine, theirs, "", checked, subject, [])
     if isinstance(program, Outcome) or mine.kind != "values":
@@ -106,9 +111,13 @@ def _compare(
                 if stateful:
                     return
                 continue
+            note("call", (export.name, given))
             theirs = program.call(export.name, given)
             if theirs.kind in (OUT_OF_FUEL, OUT_OF_STACK) and mine.kind == "values":
-                raise Violation(f"differential: {theirs.kind} where the interpreter ends")
+                raise Violation(
+                    f"differential: {theirs.kind}, although the interpreter finishes the call",
+                    key=f"differential: {theirs.kind} where the interpreter ends",
+                )
             history.append((export.name, given))
             _require_same(mine, theirs, signature.results, checked, subject, history)
             _require_calls(instance.calls, program.calls, guilty)
@@ -153,7 +162,9 @@ def _require_calls(
     )
     if not alike:
         what = guilty() or "calls of host functions differ"
-        raise Violation(f"differential: {what}", f"calls of host functions: {mine}, {theirs}")
+        raise Violation(
+            f"differential: {what}", "in the calls of host functions", expected=mine, actual=theirs
+        )
 
 
 def _require_same(
@@ -171,7 +182,12 @@ def _require_same(
             raise theirs.error
         guilty = blame.find(checked, subject, history)
         what = f"{mine.kind} expected, not {theirs.kind}"
-        raise Violation(f"differential: {guilty or what}", f"{_last(history)}: {what}")
+        raise Violation(
+            f"differential: {guilty or what}",
+            f"in {_last(history)}",
+            expected=mine.kind,
+            actual=theirs.kind,
+        )
     if mine.kind != "values":
         return
     for letter, expected, found in zip(letters, mine.values, theirs.values, strict=True):
@@ -179,7 +195,9 @@ def _require_same(
             guilty = blame.find(checked, subject, history)
             raise Violation(
                 f"differential: {guilty or f'a result of type {TYPE_NAMES[letter]} differs'}",
-                f"{_last(history)}: {expected!r} expected, not {found!r}",
+                f"in the result of {_last(history)}",
+                expected=expected,
+                actual=found,
             )
 
 
@@ -200,13 +218,29 @@ def require_state(
             if not same(letter, expected, found):
                 raise Violation(
                     f"differential: {guilty() or f'a global of type {TYPE_NAMES[letter]} differs'}",
-                    f"global {export.name}: {expected!r} expected, not {found!r}",
+                    f"in the global {export.name}",
+                    expected=expected,
+                    actual=found,
                 )
         elif export.kind == TABLE:
             size, real = instance.table_size(export.name), program.table_size(export.name)
             if size != real:
                 what = guilty() or "the size of a table differs"
-                raise Violation(f"differential: {what}", f"size of {export.name}: {size}, {real}")
+                raise Violation(
+                    f"differential: {what}",
+                    f"in the size of {export.name}",
+                    expected=size,
+                    actual=real,
+                )
+
+
+def _excerpts(expected: bytes, found: bytes, at: int) -> dict[str, Any]:
+    """Describe both memories by their size and their bytes at the first difference, if any."""
+    return {
+        label: f"{len(content)} bytes"
+        + (f", with {content[at : at + 16].hex(' ')} at offset {at}" if at >= 0 else "")
+        for label, content in (("expected", expected), ("actual", found))
+    }
 
 
 def _require_memory(checked: Checked, instance: Instance, program: Any, guilty: Guilty) -> None:
@@ -220,4 +254,8 @@ def _require_memory(checked: Checked, instance: Instance, program: Any, guilty: 
             )
             what = "the size" if len(expected) != len(found) else "the content"
             told = guilty() or f"{what} of a memory differs"
-            raise Violation(f"differential: {told}", f"{what} of a memory, at {at}")
+            raise Violation(
+                f"differential: {told}",
+                f"in {what} of {export.name}",
+                **_excerpts(expected, found, at),
+            )

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import differential
 from fuzzfarm.targets.wasm.decoder import decode
@@ -98,6 +99,7 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
         method, name, arguments, letter = _KINDS[export.kind](
             checked, export, model.size(export.name), draw
         )
+        note("host action", (method, name, *arguments))
         theirs = getattr(program, method)(name, *arguments)
         if theirs == UNKNOWN:
             continue
@@ -108,7 +110,13 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
             if expected is None and not strict:
                 continue
             of = "null" if expected is None else "a value"
-            boxes.append(Violation(f"embedding: {what} gives a box around {of}", f"{arguments}"))
+            boxes.append(
+                Violation(
+                    f"embedding: {what} returns a wrapper object for {of}",
+                    f"with the arguments {arguments}",
+                    key=f"embedding: {what} gives a box around {of}",
+                )
+            )
         else:
             _require(mine, theirs, letter, what, arguments)
     differential.require_state(checked, instance, program)
@@ -138,7 +146,10 @@ def _require_described(checked: Checked, program: Any, *, vectors: bool) -> None
     for expected, found in zip(described(checked, names), program.described(names), strict=True):
         if expected != found:
             raise Violation(
-                f"embedding: the type of a {expected[1]} is told wrongly", f"{expected}, {found}"
+                f"embedding: the type of an exported {expected[1]} is reported wrongly",
+                key=f"embedding: the type of a {expected[1]} is told wrongly",
+                expected=expected,
+                actual=found,
             )
 
 
@@ -161,16 +172,27 @@ def _call(checked: Checked, instance: Instance, program: Any, export: Export, dr
     signature = checked.context.functions[export.index]
     arguments = differential.arguments(draw, signature.params)
     mine = instance.call(export.name, arguments)
+    note("call", (export.name, arguments))
     theirs = program.call(export.name, arguments)
     if mine.kind != theirs.kind:
         what = f"{mine.kind} expected, not {theirs.kind}"
-        raise Violation(f"embedding: {what}", f"{export.name}{tuple(arguments)}")
+        raise Violation(
+            f"embedding: {what}",
+            f"{export.name}{tuple(arguments)}",
+            expected=mine.kind,
+            actual=theirs.kind,
+        )
     if mine.kind == "values":
         for letter, expected, found in zip(
             signature.results, mine.values, theirs.values, strict=True
         ):
             if not same(letter, expected, found):
-                raise Violation("embedding: results differ", f"{expected!r}, {found!r}")
+                raise Violation(
+                    "embedding: results differ",
+                    f"in {export.name}{tuple(arguments)}",
+                    expected=expected,
+                    actual=found,
+                )
 
 
 def _require(
@@ -178,11 +200,22 @@ def _require(
 ) -> None:
     if mine.kind != theirs.kind:
         detail = "is refused" if theirs == REFUSED else "is not refused"
-        raise Violation(f"embedding: {what} {detail}", f"{arguments}: {theirs.kind}")
+        raise Violation(
+            f"embedding: {what} is wrongly {'rejected' if theirs == REFUSED else 'accepted'}",
+            f"with the arguments {arguments}",
+            key=f"embedding: {what} {detail}",
+            expected=mine.kind,
+            actual=theirs.kind,
+        )
     for expected, found in zip(mine.values, theirs.values, strict=True):
         alike = same(letter, expected, found) if letter else expected == found
         if not alike:
-            raise Violation(f"embedding: {what} differs", f"{arguments}: {expected!r}, {found!r}")
+            raise Violation(
+                f"embedding: {what} differs",
+                f"with the arguments {arguments}",
+                expected=expected,
+                actual=found,
+            )
 
 
 def _of_global(checked: Checked, export: Export, _size: int, draw: Draw) -> Step:

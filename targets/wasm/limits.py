@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.encoder import encode
@@ -61,6 +62,7 @@ def check(data: bytes, subject: Any) -> None:
         return
     if not checked.features <= subject.features or not _bounded(checked, subject):
         return
+    note("limits", BUDGET)
     try:
         program = subject.start(data, BUDGET)
     except (Refused, Unlinkable):
@@ -93,6 +95,7 @@ def _run(checked: Checked, program: Any, subject: Any) -> None:
             arguments = _arguments(checked, export.index)
             if arguments is None:
                 continue
+            note("call", (export.name, arguments))
             found = program.call(export.name, arguments)
             _require_ended("call", found)
             _require_sizes(checked, program)
@@ -130,14 +133,22 @@ def _compared(
     except Undetermined as open_:
         if str(open_) == "fuel":
             raise Violation(
-                f"limits: a program ends that needs more fuel than there is: {found.kind}"
+                f"limits: a program finishes although it needs more fuel than it has: {found.kind}",
+                key=f"limits: a program ends that needs more fuel than there is: {found.kind}",
             ) from open_
         return None
     if mine.kind != found.kind:
-        raise Violation(f"limits: {mine.kind} expected, not {found.kind}", export.name)
+        raise Violation(
+            f"limits: {mine.kind} expected, not {found.kind}",
+            f"in {export.name}",
+            expected=mine.kind,
+            actual=found.kind,
+        )
     letters = checked.context.functions[export.index].results
     if mine.kind == "values" and not all(map(same, letters, mine.values, found.values)):
-        raise Violation("limits: results differ", f"{mine.values}, {found.values}")
+        raise Violation(
+            "limits: results differ", f"in {export.name}", expected=mine.values, actual=found.values
+        )
     return instance
 
 
@@ -160,7 +171,10 @@ def _require_sizes(checked: Checked, program: Any) -> None:
         if export.kind == MEMORY:
             size = len(program.memory(export.name))
             if size > PAGES * PAGE_BYTES:
-                raise Violation("limits: memory is larger than its limit", f"{size} bytes")
+                raise Violation(
+                    "limits: memory is larger than its limit",
+                    f"it has {size} bytes, and the limit is {PAGES * PAGE_BYTES}",
+                )
         elif export.kind == TABLE and program.table_size(export.name) > (
             BUDGET.table_elements or 0
         ):
@@ -179,9 +193,13 @@ def _timed(data: bytes, checked: Checked, subject: Any) -> None:
         arguments = _arguments(checked, export.index) if export.kind == FUNCTION else None
         if arguments is None or export.index < len(checked.module.imported(FUNCTION)):
             continue
+        note("call after the deadline", (export.name, arguments))
         found = program.call(export.name, arguments)
         if found.kind != OUT_OF_TIME:
-            raise Violation(f"limits: not stopped when its time is over: {found.kind}")
+            raise Violation(
+                f"limits: a call is not interrupted after its deadline: {found.kind}",
+                key=f"limits: not stopped when its time is over: {found.kind}",
+            )
 
 
 def _require_usable(subject: Any) -> None:

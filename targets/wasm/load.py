@@ -45,7 +45,11 @@ def check(data: bytes, subject: Engine) -> None:
     _require_agreement(found)
     if isinstance(expected, Checked):
         if not first and expected.features <= subject.features:
-            raise Violation("load: refuses a valid module", ", ".join(sorted(expected.features)))
+            raise Violation(
+                "load: rejects a valid module",
+                f"it uses the features {sorted(expected.features)}",
+                key="load: refuses a valid module",
+            )
     elif expected is None:
         _require_agreement(subject.proposed(data))
     elif first and subject.validates:
@@ -66,19 +70,39 @@ def _contract(data: bytes, loader: Loader, expected: Checked | str | None) -> No
     if resource.due() or resource.due_peak():
         used = resource.peak(lambda: loader.verdicts(data))
         if used > PEAK.at(len(data)):
-            raise Violation("load: memory is not bounded by the bytes given", f"{used} bytes")
+            raise Violation(
+                "load: memory use is out of proportion to the module's size",
+                f"loading {len(data)} bytes uses {used} bytes",
+                key="load: memory is not bounded by the bytes given",
+            )
     try:
         deployed = loader.deploy(data)
     except Rejected as rejected:
         if not reason:
-            raise Violation("load: refuses a valid module", str(rejected)) from rejected
+            raise Violation(
+                "load: rejects a valid module", str(rejected), key="load: refuses a valid module"
+            ) from rejected
         if rejected.status != 400:
-            raise Violation("load: wrong status of a rejection", str(rejected)) from rejected
+            raise Violation(
+                "load: a rejection has the wrong status",
+                rejected.reason,
+                key="load: wrong status of a rejection",
+                expected=400,
+                actual=rejected.status,
+            ) from rejected
         return
     if reason:
-        raise Violation(f"load: accepts what must be rejected: {reason}")
+        raise Violation(
+            f"load: accepts a module that must be rejected: {reason}",
+            key=f"load: accepts what must be rejected: {reason}",
+        )
     if deployed.wasm_hash != hashlib.sha256(data).hexdigest():
-        raise Violation("load: the hash is not that of the bytes")
+        raise Violation(
+            "load: the hash is not the SHA-256 of the module",
+            key="load: the hash is not that of the bytes",
+            expected=hashlib.sha256(data).hexdigest(),
+            actual=deployed.wasm_hash,
+        )
     _sizes(data, loader)
     exports = [(item.name, item.kind) for item in deployed.checked.module.exports]
     if (HANDLER, FUNCTION) not in exports:
@@ -107,6 +131,9 @@ def _sizes(data: bytes, loader: Loader) -> None:
     if zlib.crc32(data) % 8 and resource.every > 1:
         return
     if not loader.limited(len(data)).verdicts(data)["deploy"]:
-        raise Violation("load: refuses a module of exactly the largest size")
+        raise Violation(
+            "load: rejects a module of exactly the maximum size",
+            key="load: refuses a module of exactly the largest size",
+        )
     if loader.limited(len(data) - 1).verdicts(data)["deploy"]:
         raise Violation("load: accepts a module above the largest size")

@@ -61,7 +61,7 @@ def _own(value: object) -> Parts | None:
 
 LIMITS: Final = Exemption(
     "pyasn1 limits",
-    "documented since 0.6.2: depth, and bytes of a length and of an arc, are limited",
+    "pyasn1 0.6.2 and later document limits on depth and on the size of lengths and OID arcs",
     lambda _data, mine, _theirs: "exceeds" in (mine.refused or ""),
 )
 

@@ -145,7 +145,7 @@ def _within_years(value: object) -> object:
         if kind == "instant" and not 1900 <= held.year < _FAR.year:
             raise Refused("a moment too far away for microseconds in a double")
         if kind == "datetime" and held[1] is not None:
-            raise Refused("a moment that Python cannot tell in UTC")
+            raise Refused("a time that Python cannot represent in UTC")
         if kind == "set":
             raise Refused("members of sets are not looked into")
     return items
@@ -177,7 +177,9 @@ def _is_deep(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
 MAX_DEPTH: Final = 400
 """The default nesting limit of cbor2 5.9 and later."""
 _DEPTH: Final = Exemption(
-    "cbor2 max_depth", f"documented: a limit, {MAX_DEPTH} by default, since 5.9", _is_deep
+    "cbor2 max_depth",
+    f"cbor2 5.9 and later document a default depth limit of {MAX_DEPTH}",
+    _is_deep,
 )
 
 

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 from fuzzfarm.targets.formats.choices import Recipe
 from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -27,14 +28,17 @@ def require_one_writing(codecs: Sequence[Writer], data: bytes) -> None:
 
     Also raise it if the canonical form of a mapping depends on insertion order.
     """
+    note("value for the encoder comparison", lambda: codecs[0].build(Recipe(data)))
     for options in ({}, {"canonical": True}, {"value_sharing": True}, {"string_referencing": True}):
         given: dict[str, Any] = dict(options)
         written = [codec.write(codec.build(Recipe(data)), **given) for codec in codecs]
         what = next(iter(options), "default")
         if None not in written and len(set(written)) > 1:
             raise Violation(
-                f"agree: {codecs[0].name} writes other bytes than {codecs[1].name} ({what})",
-                " for ".join(one.hex() for one in written if one is not None)[:300],
+                f"agree: {codecs[0].name} and {codecs[1].name} encode a value differently ({what})",
+                key=f"agree: {codecs[0].name} writes other bytes than {codecs[1].name} ({what})",
+                expected=written[1],
+                actual=written[0],
             )
         if not options.get("canonical") or written[0] is None:
             continue
@@ -42,7 +46,9 @@ def require_one_writing(codecs: Sequence[Writer], data: bytes) -> None:
         if turned != written[0]:
             raise Violation(
                 f"agree: {codecs[0].name} has two canonical forms of one value",
-                f"{written[0].hex()[:150]} and {(turned or b'').hex()[:150]}",
+                "the encoding depends on the order in which a mapping was filled",
+                expected=written[0],
+                actual=turned,
             )
 
 

@@ -24,19 +24,19 @@ COOKIES: Final = Inputs(
 SUBJECTS: Final[dict[str, Subject]] = {
     "fields-reference": Subject(
         adapter=f"{_ADAPTERS}:reference_fields",
-        summary="the farm's own strict reader of header fields",
+        summary="fuzzfarm's strict parser of header fields",
         instrument=("fuzzfarm.targets.formats.cookies.reference",),
         inputs=FIELDS,
     ),
     "http-cookies": Subject(
         adapter=f"{_ADAPTERS}:http_cookies",
-        summary="http.cookies of the standard library",
+        summary="the standard library's http.cookies module",
         instrument=("http.cookies",),
         inputs=COOKIES,
     ),
     "werkzeug-fields": Subject(
         adapter=f"{_ADAPTERS}:werkzeug_fields",
-        summary="what reads and writes header fields in werkzeug.http",
+        summary="the functions in werkzeug.http that parse and write header fields",
         package="werkzeug",
         instrument=("werkzeug.http", "werkzeug.sansio.http", "werkzeug.datastructures"),
         requires=("werkzeug>=2.2",),
@@ -44,7 +44,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "aiohttp-cookies": Subject(
         adapter=f"{_ADAPTERS}:aiohttp_cookies",
-        summary="the readers of Cookie and Set-Cookie of aiohttp",
+        summary="aiohttp's Cookie and Set-Cookie parsers",
         package="aiohttp",
         instrument=("aiohttp._cookie_helpers",),
         requires=("aiohttp>=3.12.15",),

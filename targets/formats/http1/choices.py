@@ -14,19 +14,19 @@ Choices = Mapping[str, Choice]
 H11: Final[Choices] = {}
 WAITRESS: Final[Choices] = {
     "malformed trailer": Choice(
-        "ignore", "trailers are not given to applications: all up to the next empty line is dropped"
+        "ignore", "applications never see trailers, so they are dropped up to the next empty line"
     ),
 }
 GUNICORN: Final[Choices] = {}
 AIOHTTP: Final[Choices] = {}
-_LAX = "responses are read in lax mode, as servers on the web send them (DEBUG is off)"
+_LAX = "responses are parsed in lax mode to tolerate real servers, unless DEBUG is on"
 AIOHTTP_RESPONSES: Final[Choices] = {
     "bare CR in a line": Choice("free", _LAX),
     "framing field in several lines": Choice(
-        "free", "in lax mode fields that must be single may be repeated, and the first counts"
+        "free", "in lax mode a singleton field may be repeated, and the first value counts"
     ),
     "chunk size that is not hexadecimal (a blank before)": Choice(
-        "free", f"{_LAX}; the source says: allow whitespace in lax mode"
+        "free", f"{_LAX}; the source code explicitly allows whitespace in lax mode"
     ),
     "chunk line ended by a bare LF": Choice("may", _LAX),
     "chunk extension ended by a bare LF": Choice("may", _LAX),

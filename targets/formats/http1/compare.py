@@ -12,6 +12,7 @@ from fuzzfarm.targets.formats.http1 import reference
 from fuzzfarm.targets.formats.http1.messages import Message, Reading, is_response, views
 from fuzzfarm.targets.formats.http1.rules import RULES, Rule
 from fuzzfarm.targets.formats.implementation import Implementation, Refused
+from fuzzfarm.targets.formats.wording import reworded
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Read = Callable[[Sequence[bytes], str], Reading]
@@ -122,22 +123,29 @@ def require_same(parser: Parser, expected: Reading, got: Reading) -> None:
         if number >= len(got.messages):
             if message.may_refuse:
                 return
-            raise Violation(
-                f"{told} {_lost(got)}", f"message {number}: {message}; got {got.messages[-1:]}"
+            raise reworded(
+                f"{told} {_lost(got)}", f"message {number} is missing", expected=message, actual=got
             )
         found = _difference(parser.shown(message), got.messages[number])
         if found is not None:
             odd = message.may_refuse in _READ_OTHERWISE
             construct = f", with {message.may_refuse}" if odd else ""
-            raise Violation(f"{told} reads another {found[0]}{construct}", found[1])
+            raise reworded(
+                f"{told} reads another {found[0]}{construct}",
+                f"in message {number}",
+                expected=found[1],
+                actual=found[2],
+            )
         if message.last:
             return
     extra = got.messages[len(expected.messages) :]
     if extra and expected.end == "bad":
-        raise Violation(f"{told} takes what the RFC refuses: {expected.reason}", str(extra[0]))
+        raise reworded(
+            f"{told} takes what the RFC refuses: {expected.reason}", f"it returns {extra[0]}"
+        )
     if extra and expected.end in ("open", "done"):
         what = expected.reason or "nothing"
-        raise Violation(f"{told} ends a message too early, in: {what}", str(extra[0]))
+        raise Violation(f"{told} ends a message too early, in: {what}", f"it returns {extra[0]}")
 
 
 def _lost(got: Reading) -> str:
@@ -146,19 +154,19 @@ def _lost(got: Reading) -> str:
     return "waits for more than the message has"
 
 
-def _difference(expected: Message, got: Message) -> tuple[str, str] | None:
-    """Return the part of the message that differs and both values, or None if nothing differs.
+def _difference(expected: Message, got: Message) -> tuple[str, object, object] | None:
+    """Return the part that differs with its expected and actual value, or None if none differs.
 
     Runs of whitespace inside values are ignored. So are the framing fields, because the body shows
     their effect.
     """
     if expected.start != got.start:
-        return "start line", f"{got.start} for {expected.start}"
+        return "start line", expected.start, got.start
     mine, theirs = _plain(got), _plain(expected)
     if mine != theirs:
-        return "header section", f"{mine} for {theirs}"
+        return "header section", theirs, mine
     if expected.body != got.body:
-        return "body", f"{got.body!r} for {expected.body!r}"
+        return "body", expected.body, got.body
     return None
 
 

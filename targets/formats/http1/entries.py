@@ -23,13 +23,13 @@ REQUESTS: Final = Inputs(
 SUBJECTS: Final[dict[str, Subject]] = {
     "http1-reference": Subject(
         adapter=f"{_ADAPTERS}:reference_http1",
-        summary="the farm's own strict reader of HTTP/1.1 connections",
+        summary="fuzzfarm's strict parser of HTTP/1.1 connections",
         instrument=("fuzzfarm.targets.formats.http1.reference",),
         inputs=BOTH,
     ),
     "h11": Subject(
         adapter=f"{_ADAPTERS}:h11",
-        summary="the connection of h11, as a server and as a client",
+        summary="h11's Connection, as a server and as a client",
         package="h11",
         instrument=("h11",),
         requires=("h11>=0.9",),
@@ -37,7 +37,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "waitress": Subject(
         adapter=f"{_ADAPTERS}:waitress",
-        summary="the request parser of waitress, with its body receivers",
+        summary="waitress's request parser with its body receivers",
         package="waitress",
         instrument=("waitress.parser", "waitress.receiver", "waitress.utilities"),
         requires=("waitress>=1.3",),
@@ -45,7 +45,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "gunicorn": Subject(
         adapter=f"{_ADAPTERS}:gunicorn",
-        summary="the request parser of gunicorn written in Python, with its bodies",
+        summary="gunicorn's Python request parser, including bodies",
         package="gunicorn",
         instrument=("gunicorn.http",),
         requires=("gunicorn>=20",),
@@ -55,7 +55,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "aiohttp-http1": Subject(
         adapter=f"{_ADAPTERS}:aiohttp",
-        summary="the parsers of aiohttp written in Python, of requests and of responses",
+        summary="aiohttp's Python parsers for requests and responses",
         package="aiohttp",
         instrument=("aiohttp.http_parser",),
         requires=("aiohttp>=3.7",),

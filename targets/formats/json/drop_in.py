@@ -138,7 +138,7 @@ def rapidjson() -> Implementation:
         {"mapping_mode": coerce, "indent": 2},
     )
     surrogates = Exemption(
-        "RapidJSON surrogates", "documented: a lone surrogate is an error", refuses(SURROGATE)
+        "RapidJSON surrogates", "a lone surrogate is a documented error", refuses(SURROGATE)
     )
     rules = Rules(keys=False, surrogates=False)
     decode = decoder(module.loads, errors)

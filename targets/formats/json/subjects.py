@@ -93,7 +93,7 @@ def _reader_is_at_its_limit(_data: bytes, _mine: Outcome, theirs: Outcome) -> bo
 
 
 CONSTANTS: Final = Exemption(
-    "JSON constants", "documented: NaN and the infinities are read", _accepts(_CONSTANT)
+    "JSON constants", "the parser documents that it accepts NaN and Infinity", _accepts(_CONSTANT)
 )
 
 
@@ -112,16 +112,16 @@ MARK: Final = Exemption(
     lambda data, mine, _theirs: mine.accepted and data.startswith(b"\xef\xbb\xbf"),
 )
 DEPTH: Final = Exemption(
-    "JSON depth", "documented: nesting is limited", _because("recursion", "depth limit")
+    "JSON depth", "the parser documents a nesting limit", _because("recursion", "depth limit")
 )
 OVERFLOW: Final = Exemption(
     "JSON overflow",
-    "RFC 8259 section 6 allows limits of range: numbers beyond a double are refused",
+    "RFC 8259 section 6 allows range limits, so numbers beyond a double may be rejected",
     lambda _data, mine, theirs: mine.refused is not None and _is_infinite(theirs.value),
 )
 LONG_INTEGERS: Final = Exemption(
     "JSON long integers",
-    "Python's limit of digits holds for one of the two",
+    "Python's limit on integer digits applies to only one of the two parsers",
     _reader_is_at_its_limit,
 )
 
@@ -235,11 +235,13 @@ def orjson() -> Implementation:
     given.append({"option": module.OPT_INDENT_2 | module.OPT_SORT_KEYS})
     rules = Rules(nan=None, extras=True, surrogates=False, integer_bits=64)
     surrogates = Exemption(
-        "orjson surrogates", "documented: strict UTF-8, no lone surrogates", refuses(SURROGATE)
+        "orjson surrogates",
+        "orjson documents that it requires strict UTF-8 without lone surrogates",
+        refuses(SURROGATE),
     )
     long = Exemption(
         "orjson long integers",
-        "documented: integers beyond 64 bits become floats",
+        "orjson documents that integers beyond 64 bits become floats",
         lambda data, mine, _theirs: mine.accepted and _LONG.search(data) is not None,
     )
     decode = decoder(module.loads, (module.JSONDecodeError,))

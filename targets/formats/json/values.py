@@ -319,7 +319,7 @@ def _name(key: object) -> str:
 def _converted(value: object) -> Parts | None:
     match value:
         case Hooked() | bytes() | set():
-            raise Refused("an object that says by itself what to write")
+            raise Refused("an object with its own serialization hook")
         case object() if type(value) is object:
             raise Refused("an object that no encoder knows")
         case enum.Enum():

@@ -15,25 +15,25 @@ def _stack(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
 
 
 DEPTH: Final = Exemption(
-    "MessagePack depth", "documented: StackError for what nests too deep", _stack
+    "MessagePack depth", "msgpack documents StackError for too deep nesting", _stack
 )
 ITS_DEPTH: Final = Exemption(
     "MessagePack depth of another interface",
-    "a container whose header is read alone is no level",
+    "a container whose header is read separately does not count as a nesting level",
     lambda data, mine, theirs: _stack(data, theirs, mine),
 )
 TWINS_DEPTH: Final = Exemption(
     "MessagePack depth of the implementation in Python",
-    "its limit is the interpreter's, which comes before 1024 levels; none in a short input",
+    "it hits Python's recursion limit before 1024 levels, but only in a long input",
     lambda data, mine, theirs: len(data) > 512 and _stack(data, theirs, mine),
 )
 TIMESTAMPS: Final = Exemption(
     "MessagePack timestamps",
-    "the specification leaves room for timestamps of no moment, which may be refused",
+    "the format can encode timestamps that denote no valid time, which may be rejected",
     lambda data, mine, theirs: not mine.accepted and theirs.accepted and b"\xff" in data,
 )
 CODES: Final = Exemption(
     "MessagePack extension codes",
-    "documented: codes below zero are reserved, an ExtType has 0 to 127",
+    "msgpack documents that negative codes are reserved and an ExtType code is 0 to 127",
     lambda _data, mine, _theirs: "code must be" in (mine.refused or ""),
 )

@@ -81,8 +81,11 @@ def require_bytes_as_fed(unpacker: Unpacker, data: bytes) -> None:
     taken += reader.read_bytes(len(data) - asked)
     if bytes(taken) != data or reader.tell() != len(data):
         raise Violation(
-            "agree: msgpack gives other bytes than it was fed",
-            f"{bytes(taken)!r} for {data!r}, at {reader.tell()}",
+            "agree: msgpack's read_bytes returns different bytes than were fed",
+            f"tell() is {reader.tell()}",
+            key="agree: msgpack gives other bytes than it was fed",
+            expected=data,
+            actual=bytes(taken),
         )
 
 
@@ -107,8 +110,10 @@ def require_same_moments(timestamp: Any, data: bytes) -> None:
         found = back()
         if (found.seconds, found.nanoseconds) != (seconds, nanoseconds) or found != moment:
             raise Violation(
-                f"agree: a Timestamp of msgpack comes back as another ({name})",
-                f"{found} for {moment}",
+                f"agree: converting a msgpack Timestamp and back changes it ({name})",
+                key=f"agree: a Timestamp of msgpack comes back as another ({name})",
+                expected=moment,
+                actual=found,
             )
 
 
@@ -126,6 +131,11 @@ def in_pieces(packer: Any, value: object) -> bytes:
             raise Refused("no container")
     written = packer.bytes()
     if bytes(packer.getbuffer()) != bytes(written):
-        raise Violation("roundtrip: msgpack shows another buffer than its bytes", repr(written))
+        raise Violation(
+            "roundtrip: msgpack's Packer.getbuffer() differs from Packer.bytes()",
+            key="roundtrip: msgpack shows another buffer than its bytes",
+            expected=bytes(written),
+            actual=bytes(packer.getbuffer()),
+        )
     packer.reset()
     return bytes(written)

@@ -22,7 +22,7 @@ from fuzzfarm.targets.toolkit.deviations import Exemption
 _EXTENSION: Final = re.compile(rb"[\xc7-\xc9\xd4-\xd8]")
 KEYS: Final = Exemption(
     "ormsgpack keys",
-    "documented: keys are of the types that OPT_NON_STR_KEYS names",
+    "ormsgpack documents that keys are limited to the types listed for OPT_NON_STR_KEYS",
     lambda data, mine, _theirs: (
         "invalid type" in (mine.refused or "")
         or ("invalid value" in (mine.refused or "") and _EXTENSION.search(data) is not None)

@@ -18,13 +18,13 @@ FORMS: Final = Inputs(
 SUBJECTS: Final[dict[str, Subject]] = {
     "multipart-reference": Subject(
         adapter=f"{_ADAPTERS}:reference_forms",
-        summary="the farm's own strict reader of forms",
+        summary="fuzzfarm's strict form parser",
         instrument=("fuzzfarm.targets.formats.multipart.reference",),
         inputs=FORMS,
     ),
     "python-multipart": Subject(
         adapter=f"{_ADAPTERS}:python_multipart",
-        summary="the streaming form parser of python-multipart, and its parser of parameters",
+        summary="python-multipart's streaming form parser and its parameter parser",
         package="python-multipart",
         # The module is `multipart` before 0.0.13 and `python_multipart` in later releases.
         instrument=("multipart", "python_multipart"),
@@ -33,7 +33,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "multipart": Subject(
         adapter=f"{_ADAPTERS}:defnull_multipart",
-        summary="the package multipart: its WSGI function, and its push parser in chunks",
+        summary="the multipart package's WSGI function and its incremental push parser",
         package="multipart",
         requires=("multipart>=0.2.4",),
         instrument=("multipart",),
@@ -41,7 +41,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "werkzeug-forms": Subject(
         adapter=f"{_ADAPTERS}:werkzeug_forms",
-        summary="the form parser of werkzeug, and its decoder in chunks",
+        summary="werkzeug's form parser and its incremental decoder",
         package="werkzeug",
         instrument=("werkzeug.formparser", "werkzeug.sansio.multipart", "werkzeug.http"),
         requires=("werkzeug>=2",),
@@ -49,7 +49,7 @@ SUBJECTS: Final[dict[str, Subject]] = {
     ),
     "aiohttp-forms": Subject(
         adapter="fuzzfarm.targets.formats.multipart.aiohttp_forms:aiohttp_forms",
-        summary="the multipart reader of aiohttp, whole and in steps",
+        summary="aiohttp's multipart reader, reading parts whole and in chunks",
         package="aiohttp",
         instrument=("aiohttp.multipart",),
         requires=("aiohttp>=3.7",),

@@ -239,7 +239,7 @@ def _form(events: list[object]) -> Form:
 
 _OWN_NAMES: Final = Exemption(
     "names of headers",
-    "of a part's headers RFC 7578 knows three; it is a reader's choice what others may be called",
+    "RFC 7578 defines three part headers, so a parser may restrict the names of other headers",
     lambda _data, mine, _theirs: "Invalid segment header name" in (mine.refused or ""),
 )
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.formats.flat import Parts, brief, difference, flat
 from fuzzfarm.targets.formats.implementation import refusal
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Path = tuple[Any, ...]
@@ -188,6 +189,7 @@ def check(
             continue
         where = _described(holder, path[-1])
         require_same_copy(document)
+        note("edit and key path", (edit.__name__.strip("_"), path))
         edit(holder, path[-1])
         _require(document, model, f"{edit.__name__.strip('_')} {where}", (read, errors))
 
@@ -206,8 +208,10 @@ def require_same_copy(document: Any) -> None:
     ):
         if copied.as_string() != written:
             raise Violation(
-                f"roundtrip: tomlkit writes a copy otherwise ({how})",
-                f"{brief(copied.as_string())} for {brief(written)}",
+                f"roundtrip: tomlkit writes a copy differently from the original ({how})",
+                key=f"roundtrip: tomlkit writes a copy otherwise ({how})",
+                expected=written,
+                actual=copied.as_string(),
             )
 
 
@@ -218,26 +222,31 @@ def _require(document: Any, model: Any, name: str, reader: tuple[Any, tuple[Any,
         back = read(written)
     except errors as error:
         raise Violation(
-            f"roundtrip: tomlkit writes no TOML after an edit ({name}): {refusal(error)}",
+            f"roundtrip: tomlkit writes invalid TOML after an edit ({name}): {refusal(error)}",
             f"{brief(written)}: {error}",
+            key=f"roundtrip: tomlkit writes no TOML after an edit ({name}): {refusal(error)}",
         ) from None
     found = difference(_normal(back), _normal(model))
     if found is not None:
         raise Violation(
-            f"roundtrip: tomlkit writes something else than was edited ({name}): {found[0]}",
-            f"{found[1]}: {brief(written)}",
+            f"roundtrip: tomlkit writes the wrong value after an edit ({name}): {found[0]}",
+            f"{found[1]}; the output is {brief(written)}",
+            key=f"roundtrip: tomlkit writes something else than was edited ({name}): {found[0]}",
         )
     if len(document) != len(list(document)) or any(key not in document for key in document):
         raise Violation(
-            f"roundtrip: tomlkit has keys that it has not ({name})", f"{list(document)[:9]}"
+            f"roundtrip: tomlkit's len, iteration and `in` disagree after an edit ({name})",
+            f"the keys are {list(document)[:9]}",
+            key=f"roundtrip: tomlkit has keys that it has not ({name})",
         )
     if not hasattr(document, "unwrap"):  # releases before 0.11
         return
     held = difference(_normal(document.unwrap()), _normal(model))
     if held is not None:
         raise Violation(
-            f"roundtrip: tomlkit holds something else than was edited ({name}): {held[0]}",
-            f"{held[1]}: {brief(written)}",
+            f"roundtrip: tomlkit's unwrap() is wrong after an edit ({name}): {held[0]}",
+            f"{held[1]}; the output is {brief(written)}",
+            key=f"roundtrip: tomlkit holds something else than was edited ({name}): {held[0]}",
         )
 
 

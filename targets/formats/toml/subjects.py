@@ -94,27 +94,27 @@ def _big_integer(data: bytes, mine: Outcome, theirs: Outcome) -> bool:
     return mine.accepted != theirs.accepted and _LONG.search(data) is not None
 
 
-DEPTH: Final = Exemption("TOML depth", "the second parser recurses, with a limit", _at_a_limit)
+DEPTH: Final = Exemption("TOML depth", "the second parser has a recursion limit", _at_a_limit)
 LEVELS: Final = Exemption(
     "tomlkit levels",
-    "tomlkit refuses what nests more than 100 levels by design (`Parser.MAX_NESTING_DEPTH`), and "
-    "TOML names no depth that a parser must take",
+    "tomlkit rejects more than 100 nesting levels by design (`Parser.MAX_NESTING_DEPTH`), and "
+    "TOML specifies no minimum depth",
     _beyond(100, "levels deep"),
 )
 RTOML_LEVELS: Final = Exemption(
     "rtoml levels",
-    "rtoml refuses what nests more than 80 levels, which the Rust crate `toml` has for a limit of "
-    "recursion by design, and TOML names no depth that a parser must take",
+    "rtoml rejects more than 80 nesting levels, which is the Rust crate `toml`'s limit of "
+    "recursion by design, and TOML specifies no minimum depth",
     _beyond(80, "recurse further", "recursion limit"),
 )
 INTEGERS: Final = Exemption(
     "TOML integers",
-    "TOML demands 64 bits, and lets a parser refuse what it cannot represent",
+    "TOML requires 64 bits and lets a parser reject integers that it cannot represent",
     _big_integer,
 )
 FLOATS: Final = Exemption(
     "TOML floats",
-    "TOML demands binary64, and says nothing of what is beyond its range",
+    "TOML requires binary64 and does not specify values beyond its range",
     lambda _data, mine, _theirs: "overflow" in (mine.refused or ""),
 )
 

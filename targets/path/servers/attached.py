@@ -30,11 +30,11 @@ def attach(address: str) -> Server:
     """
     scheme, separator, rest = address.partition("://")
     if not separator or scheme not in ("wsgi", "asgi", "tcp"):
-        raise FarmError(f"{address!r} is no address of a server: {FORM}")
+        raise FarmError(f"{address!r} is not a server address: {FORM}")
     if scheme == "tcp":
         host, _, port = rest.rpartition(":")
         if not host or not port.isdecimal():
-            raise FarmError(f"{address!r} names no host and port: {FORM}")
+            raise FarmError(f"{address!r} lacks a host or port: {FORM}")
         place = host.strip("[]"), int(port)
         return _watched(address, tcp.Client(place, rest).ask)
     if str(pathlib.Path.cwd()) not in sys.path:
