@@ -1,6 +1,6 @@
-"""Check: other literals, comments and blanks give the same digest, and no literal shows in it.
+"""The `literals` check: a digest ignores and hides literals, comments and whitespace.
 
-What is a literal is found by `scan`, which shares no code with any subject.
+The literals are found by `scan`, which shares no code with any subject.
 """
 
 from __future__ import annotations
@@ -12,18 +12,20 @@ from typing import Final
 from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Implementation, read
 from fuzzfarm.targets.sql.scan import Piece
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 WORDS: Final = ("zqvjx", "wkzpq", "xjqwz", "qzkvw")
-"""What stands in the literals that are put in; the first that the text does not hold is taken."""
+"""The markers for replacement strings. The first that does not occur in the text is used."""
 NUMBERS: Final = ("7316529", "9461738", "8253947", "6172839")
 FORMS: Final = ("{}", "{}.25", "{}e7", "{}.5E-3", "{}e+12")
-"""Numbers of every form are of one kind."""
+"""The formats of replacement numbers, which must all give the same digest."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when the digest depends on a literal or repeats it."""
+    """Raise Violation if the digest depends on a literal or contains it."""
     text, _ = read(data)
+    note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
         return
@@ -31,23 +33,26 @@ def check(data: bytes, subject: Implementation) -> None:
     word, number = _absent(WORDS, text), _absent(NUMBERS, text)
     other = _Other(word, number, FORMS[zlib.crc32(data) % len(FORMS)])
     changed = "".join(map(other, pieces))
+    note("sent with other literals", changed)
     changed_digest = subject.digest(changed)
     if changed_digest is not None:
         for kind, marker in (("text", word), ("number", number)):
             if marker in changed_digest:
-                raise Violation(f"literals: a {kind} shows in the digest", repr(changed[:120]))
+                raise reworded(
+                    f"literals: a {kind} shows in the digest",
+                    f"the digest is {changed_digest[:120]!r}",
+                )
     if changed_digest != digest:
         kind = _guilty(pieces, other, digest, subject)
-        raise Violation(
-            f"literals: another {kind} changes the digest",
-            f"{text[:80]!r} and {changed[:80]!r}: {digest[:80]!r}",
+        raise reworded(
+            f"literals: another {kind} changes the digest", expected=digest, actual=changed_digest
         )
     if subject.folds:
         _require_folded(pieces, digest, subject)
 
 
 class _Other:
-    """Puts another literal, comment or blank of the same kind into the place of one."""
+    """Replaces a literal, comment or whitespace with another of the same kind."""
 
     def __init__(self, word: str, number: str, form: str) -> None:
         self._word = word
@@ -55,7 +60,7 @@ class _Other:
         self._form = form
 
     def __call__(self, piece: Piece) -> str:
-        """What stands there instead; names, words and operators stay."""
+        """Return the replacement for a token. Names, words and operators stay unchanged."""
         text = piece.text
         if piece.kind in (scan.TEXT, scan.QUOTED_TEXT, scan.PREFIXED_TEXT):
             opening = text[:2] if piece.kind == scan.PREFIXED_TEXT else text[0]
@@ -75,7 +80,7 @@ class _Other:
 
 
 def _absent(markers: Iterable[str], text: str) -> str:
-    """The first marker that is not in `text`; if all are, one that is longer than it."""
+    """Return the first marker that is not in `text`, or else a marker longer than `text`."""
     last = ""
     for marker in markers:
         if marker not in text:
@@ -85,7 +90,7 @@ def _absent(markers: Iterable[str], text: str) -> str:
 
 
 def _guilty(pieces: list[Piece], other: _Other, digest: str, subject: Implementation) -> str:
-    """The kind whose change alone makes another digest."""
+    """Return the kind of token whose replacement alone changes the digest."""
     assert subject.digest is not None
     for kind in dict.fromkeys(piece.kind for piece in pieces):
         changed = (other(piece) if piece.kind == kind else piece.text for piece in pieces)
@@ -97,15 +102,17 @@ def _guilty(pieces: list[Piece], other: _Other, digest: str, subject: Implementa
 def _require_folded(pieces: list[Piece], digest: str, subject: Implementation) -> None:
     assert subject.digest is not None
     for what, longer in _longer(pieces):
+        note("sent with a longer list", longer)
         if subject.digest(longer) != digest:
-            raise Violation(
+            raise reworded(
                 f"literals: another number of {what} changes the digest",
-                f"{longer[:120]!r}: {digest[:80]!r}",
+                expected=digest,
+                actual=subject.digest(longer),
             )
 
 
 def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
-    """The statement with one constant more in its first list behind IN, and with one row more."""
+    """Yield the statement with one more constant or row in its first IN or VALUES list."""
     meaning = [index for index, piece in enumerate(pieces) if piece.kind not in scan.IGNORED]
     for place, index in enumerate(meaning):
         word = pieces[index].text.lower()
@@ -127,7 +134,7 @@ def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
 
 
 def _list_of_constants(pieces: list[Piece], meaning: list[int]) -> tuple[int, int] | None:
-    """Where the bracket opens and closes, if these pieces begin with a list of constants."""
+    """Return the indexes of both parentheses if the tokens start with a list of constants."""
     if not meaning or pieces[meaning[0]].text != "(":
         return None
     wants_constant = True

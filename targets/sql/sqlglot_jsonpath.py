@@ -1,4 +1,4 @@
-"""Operations of sqlglot's JSONPath: parsed and written, and put into the SQL of a dialect."""
+"""The operations of sqlglot's JSONPath support: round trips, and extraction in each dialect."""
 
 from __future__ import annotations
 
@@ -8,11 +8,13 @@ from fuzzfarm.targets.sql.dialects import DIALECTS
 from fuzzfarm.targets.sql.implementation import Choices, Implementation
 from fuzzfarm.targets.sql.jsonpaths import PATHS
 from fuzzfarm.targets.sql.sqlglot_parse import Sqlglot
+from fuzzfarm.targets.sql.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def sqlglot_jsonpath() -> Implementation:
-    """JSONPath of sqlglot."""
+    """Return the adapter for sqlglot's JSONPath parser."""
     paths = _Paths()
     return Implementation(
         name="sqlglot-jsonpath",
@@ -30,45 +32,57 @@ class _Paths:
         self._exp: Any = exp
 
     def _read(self, text: str) -> Any:
-        """The tree of a path. What else than the documented error comes, comes from one of many
-        places that read on after the last token, all of them the same few lines: the construct
-        that is not finished tells them apart."""
+        """Parse a path, and convert an undocumented error to a Violation.
+
+        Many callers read past the last token through the same few lines, so the stack does not
+        identify the bug. The unfinished construct does.
+        """
         try:
             return self._parse(text)
         except self._sqlglot.refused:
             raise
         except Exception as error:
-            # Whatever is not documented is the finding: it gets a name that tells causes apart.
+            # Any undocumented error is a finding. Its key includes the cause.
             told = f"jsonpath: {type(error).__name__} within {unfinished(text)}"
-            raise Violation(told, f"{text!r}: {error!r}") from None
+            raise reworded(told, f"{text!r}: {error!r}") from None
 
     def path(self, text: str, _choices: Choices) -> str | None:
-        """A path is refused with the documented error, or written as an equal path."""
+        """Check that a path is rejected with the documented error or survives a round trip."""
         try:
             tree = self._read(text)
         except self._sqlglot.refused as error:
             if _is_plain(text):
                 reason = str(error).partition(".")[0].partition("at index")[0].strip()
-                raise Violation(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
+                raise reworded(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
             return None
-        written = tree.sql()[1:-1].replace("''", "'")  # it is written as a literal of SQL
+        # Sqlglot writes the path as an SQL string literal.
+        written = tree.sql()[1:-1].replace("''", "'")
         try:
             again = self._read(written)
         except self._sqlglot.refused as error:
             if _is_plain(text):
-                raise Violation("jsonpath: cannot read what it writes", repr(error)) from None
+                raise Violation(
+                    "jsonpath: sqlglot cannot parse a path that it wrote",
+                    f"{written!r}: {error!r}",
+                    key="jsonpath: cannot read what it writes",
+                ) from None
             return None
         if again != tree and _is_plain(text):
-            raise Violation("jsonpath: another path comes back", f"{text!r} {written!r}")
+            raise Violation(
+                "jsonpath: a round trip changes the path",
+                f"{text!r} became {written!r}",
+                key="jsonpath: another path comes back",
+            )
         return None
 
     def extract(self, text: str, choices: Choices) -> str | None:
-        """An extraction by this path is written in every dialect that knows it."""
+        """Check that a dialect can parse the JSON extraction that sqlglot writes for this path."""
         sqlglot = self._sqlglot
         name = choices.choice(DIALECTS)
         target = choices.choice(DIALECTS)
         if name not in sqlglot.dialects or target not in sqlglot.dialects:
             return None
+        note("source and target dialect", (name, target))
         dialect = sqlglot.dialects[name]
         exp = self._exp
         try:
@@ -82,12 +96,12 @@ class _Paths:
         except sqlglot.refused as error:
             if _is_plain(text):
                 told = f"jsonpath: {target or 'sqlglot'} refuses an extraction that it wrote"
-                raise Violation(told, f"{text!r} became {written!r}: {error}") from None
+                raise reworded(told, f"{text!r} became {written!r}: {error}") from None
         return None
 
 
 def unfinished(text: str) -> str:
-    """The brackets of a text that nothing closes, the outermost first, at most three."""
+    """Describe the two outermost unclosed brackets of a path and any unclosed string."""
     waiting: list[str] = []
     quote = ""
     for at, letter in enumerate(text):

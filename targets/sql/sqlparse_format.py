@@ -1,7 +1,7 @@
-"""sqlparse.format with every documented option: blanks change, and what an option says; no more.
+"""Checks that `sqlparse.format` changes only whitespace and what its options specify.
 
-What must be the same before and after is read by `scan`, and only where all dialects read a text
-alike: no backslash, no `#`, nothing that is never closed.
+The tokens before and after are compared with `scan`. That applies only to texts that all dialects
+tokenize alike, which have no backslash, no `#` and no unclosed token.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.room import little_room
 from fuzzfarm.targets.sql.scan import Piece
+from fuzzfarm.targets.sql.wording import reworded
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Options = dict[str, Any]
@@ -39,21 +40,25 @@ VALUES: Final[tuple[tuple[str, tuple[Any, ...]], ...]] = (
     ("indent_columns", (True, "x")),
     ("indent_after_first", (True,)),
 )
-"""Options that are not switches, each with values that have a meaning, then some that have none.
-`right_margin` is left out: no document names it, and it says that it is not implemented."""
+"""The non-Boolean options, each with valid values followed by some invalid values.
+
+`right_margin` is omitted, because it is undocumented and not implemented.
+"""
 
 MEANINGLESS: Final[tuple[Any, ...]] = (
     *(None, "", "x", "1", b"x", 0, 1, -1, 1.5, math.inf, math.nan, True, (), [], {}, [1], object),
 )
-"""Values that mean nothing for most options."""
+"""Values that are invalid for most options."""
 NAMES: Final = (*(name for name, _ in VALUES), *SWITCHES, "truncate_char")
 ROOM: Final = 400
-"""Frames that formatting may take: sqlparse allows 100 levels of nesting, for which the option that
-needs most needs 318."""
+"""The stack frames allowed for formatting.
+
+sqlparse allows 100 levels of nesting, for which the most demanding option needs 318 frames.
+"""
 _MINOR: Final = frozenset(
     ("wrap_after", "indent_width", "indent_tabs", "comma_first", "compact", "indent_after_first")
 )
-"""Options that say how to do what another option says to do."""
+"""The options that only adjust the effect of another option."""
 _HINTS: Final = ("/*+", "--+")
 _ESCAPE: Final = re.compile(r"\\([\s\S])")
 _PHP: Final = re.compile(r'\$sql\d* {0,2}(?:\.=|=) *"')
@@ -72,7 +77,7 @@ _PYTHON_ESCAPES: Final = {
 
 
 def format_(text: str, choices: Choices) -> None:
-    """Format with the options that the choices say."""
+    """Format `text` with the options that the input selects, and check the result."""
     options = drawn(choices)
     try:
         with little_room(ROOM):
@@ -80,7 +85,9 @@ def format_(text: str, choices: Choices) -> None:
     except SQLParseError:
         return
     if not isinstance(result, str):
-        raise Violation("format: the result is no text")
+        raise Violation(
+            "format: the result is not a string", key="format: the result is no text", actual=result
+        )
     language = options.pop("output_format", "sql")
     if language != "sql":
         _require_source(text, result, options, _READERS[language])
@@ -89,17 +96,23 @@ def format_(text: str, choices: Choices) -> None:
 
 
 def misuse(text: str, choices: Choices) -> None:
-    """Format with options of values that mean nothing: one error is documented for those."""
-    options: Options = {}
-    for _ in range(1 + choices.integer(0, 2)):
-        name = choices.choice(NAMES)
-        options[name] = choices.choice(MEANINGLESS)
+    """Format with invalid option values, which may raise only the documented SQLParseError."""
+    options = drawn_invalid(choices)
     with contextlib.suppress(SQLParseError), little_room(ROOM):
         sqlparse.format(text, **options)
 
 
+def drawn_invalid(choices: Choices) -> Options:
+    """Read one to three format options with invalid values from the option bytes."""
+    options: Options = {}
+    for _ in range(1 + choices.integer(0, 2)):
+        name = choices.choice(NAMES)
+        options[name] = choices.choice(MEANINGLESS)
+    return options
+
+
 def drawn(choices: Choices) -> Options:
-    """Options, none by default."""
+    """Read format options from the option bytes. The default is no options."""
     switches, valued = choices.integer(0, 255), choices.integer(0, 255)
     options: Options = {name: True for bit, name in enumerate(SWITCHES) if switches & 1 << bit}
     for bit, (name, values) in enumerate(VALUES):
@@ -109,12 +122,12 @@ def drawn(choices: Choices) -> Options:
 
 
 def ink(text: str) -> str:
-    """All that is not blank."""
+    """Return `text` without whitespace."""
     return "".join(text.split())
 
 
 def require_kept(text: str, result: str, options: Options) -> None:
-    """Violation when more than blanks, and what the options name, has changed."""
+    """Raise Violation if formatting changed more than whitespace and what the options specify."""
     broken = _broken(text, result, options)
     if not broken:
         return
@@ -124,11 +137,13 @@ def require_kept(text: str, result: str, options: Options) -> None:
         if _broken(text, sqlparse.format(text, **fewer), fewer) == broken:
             needed = fewer
     how = ", ".join(name for name in needed if name not in _MINOR)
-    raise Violation(f"format: {broken}, by {how or 'default'}", f"{text[:80]!r}: {result[:80]!r}")
+    raise reworded(
+        f"format: {broken}, by {how or 'default'}", f"{text[:80]!r} became {result[:80]!r}"
+    )
 
 
 def _broken(text: str, result: str, options: Options) -> str:
-    """What is broken, in a few words; empty: nothing."""
+    """Describe in a few words what formatting broke, or return "" if nothing is broken."""
     old, new = scan.scan(text), scan.scan(result)
     recased = "keyword_case" in options or "identifier_case" in options
     if recased and not text.isascii():
@@ -151,7 +166,7 @@ def _is_comment(piece: Piece) -> bool:
 
 
 def _meaning(pieces: list[Piece], options: Options, *, recased: bool) -> list[Piece]:
-    """What must be the same: tokens in order, without what the options change."""
+    """Return the tokens that must be preserved, without the differences that the options allow."""
     truncated = "truncate_strings" in options
     found: list[Piece] = []
     for piece in pieces:
@@ -165,7 +180,7 @@ def _meaning(pieces: list[Piece], options: Options, *, recased: bool) -> list[Pi
 
 
 def _change(before: list[Piece], after: list[Piece]) -> str:
-    """In a few words what became of the first token that is not the same."""
+    """Describe in a few words what happened to the first token that differs."""
     at = sum(
         1
         for _ in itertools.takewhile(
@@ -188,7 +203,7 @@ def _change(before: list[Piece], after: list[Piece]) -> str:
 
 
 def _require_source(text: str, result: str, options: Options, reader: Callable[[str], str]) -> None:
-    """Source of another language gives back the formatted text when it is run."""
+    """Check that the generated Python or PHP code evaluates to the formatted text."""
     try:
         plain = sqlparse.format(text, **options)
     except SQLParseError:
@@ -197,13 +212,15 @@ def _require_source(text: str, result: str, options: Options, reader: Callable[[
     if ink(value) != ink(plain):
         how = ", strip_comments" if options.get("strip_comments") else ""
         raise Violation(
-            f"format: {reader.__name__} source gives another text{how}",
-            f"{value[:80]!r}: {plain[:80]!r}",
+            f"format: the generated {reader.__name__} code evaluates to different SQL{how}",
+            key=f"format: {reader.__name__} source gives another text{how}",
+            expected=plain,
+            actual=value,
         )
 
 
 def python(source: str) -> str:
-    """The text that `sql = '…'`, once or more often, gives when it is run."""
+    """Return the text that one or more Python assignments `sql = '…'` evaluate to."""
     values: list[str] = []
     at = 0
     while gap := _PYTHON_GAP.match(source, at):
@@ -212,47 +229,70 @@ def python(source: str) -> str:
         opening = gap.end()
         closing = _PYTHON_TEXT.match(source, opening)
         if closing is None:
-            raise Violation("format: a text in python source ends elsewhere", source[at : at + 40])
+            raise Violation(
+                "format: the generated Python code has a misquoted string",
+                source[at : at + 40],
+                key="format: a text in python source ends elsewhere",
+            )
         at = closing.end()
         values.append(_unescaped(source[opening + 1 : at - 1], _PYTHON_ESCAPES))
     try:
-        # A text with NUL is no SQL, and no Python source can have one: nothing is promised of it.
+        # NUL is valid in neither SQL nor Python source, so it does not count as a bug.
         ast.parse(source.replace("\0", " "))
     except (SyntaxError, ValueError, MemoryError) as error:
         reason = "a text over lines" if "unterminated" in str(error) else "its layout"
-        raise Violation(f"format: python source is no Python for {reason}", str(error)) from None
+        raise Violation(
+            "format: the generated Python code is a syntax error",
+            str(error),
+            key=f"format: python source is no Python for {reason}",
+        ) from None
     return "".join(values)
 
 
 def php(source: str) -> str:
-    """The text that `$sql = "…";`, once or more often, gives when it is run."""
+    """Return the text that one or more PHP assignments `$sql = "…";` evaluate to."""
     values: list[str] = []
     at = 0
     while source[at:].strip():
         at += len(source[at:]) - len(source[at:].lstrip())
         opening = _PHP.match(source, at)
         if opening is None:
-            raise Violation("format: php source does more than assign a text", source[at : at + 40])
+            raise Violation(
+                "format: the generated PHP code does more than assign a string",
+                source[at : at + 40],
+                key="format: php source does more than assign a text",
+            )
         value, at = _php_text(source, opening.end())
         values.append(value)
         if source[at : at + 1] != ";":
-            raise Violation("format: a text in php source ends too early", source[at : at + 40])
+            raise Violation(
+                "format: a string in the generated PHP code ends too early",
+                source[at : at + 40],
+                key="format: a text in php source ends too early",
+            )
         at += 1
     return "".join(values)
 
 
 def _php_text(source: str, at: int) -> tuple[str, int]:
-    """The value of a text in double quotes, and the index behind it."""
+    """Return the value of a double-quoted PHP string and the offset after it."""
     found = _PHP_TEXT.match(source, at)
     if found is None:
-        raise Violation("format: a text in php source is never closed")
+        raise Violation(
+            "format: a string in the generated PHP code is never closed",
+            key="format: a text in php source is never closed",
+        )
     if _PHP_VARIABLE.search(found[1]):
-        raise Violation("format: php source has a variable in a text", found[1][:80])
+        raise Violation(
+            "format: a string in the generated PHP code interpolates a variable",
+            found[1][:80],
+            key="format: php source has a variable in a text",
+        )
     return _unescaped(found[1], _PHP_ESCAPES), found.end()
 
 
 def _unescaped(text: str, escapes: dict[str, str]) -> str:
-    """The value of a text between its quotes; a backslash before any other character stays."""
+    """Resolve the given escape sequences. A backslash before any other character is kept."""
     return _ESCAPE.sub(lambda found: escapes.get(found[1], found[0]), text)
 
 
