@@ -24,7 +24,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     file.write_text(file.read_text().replace('"format": 2', '"format": 3'))
     before = contents(farm.home / "crashes")
     for done in (farm.fuzz(*BRIEF), farm.triage("list")):
-        assert (done.code, "a newer farm" in done.line) == (2, True)
+        assert (done.code, "a newer fuzzfarm" in done.line) == (2, True)
     assert contents(farm.home / "crashes") == before
     file.write_text("{")
     # With its input among the seeds, the crash comes again whatever the mutations do.
@@ -34,7 +34,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
         *(*RUN, "--minutes", "4", "--seeds", str(tmp_path / "seeds")),
         until=(farm.home / "set-aside" / "crashes" / file.parent.name).exists,
     )
-    assert "it stays as it is" in done.stderr
+    assert "it was left unchanged" in done.stderr
     assert file.read_text() == "{"
     assert farm.triage("export", "--format", "json").code == 2
     file.parent.rename(farm.home / "elsewhere")
@@ -61,7 +61,7 @@ def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
     assert (done.code, "Traceback" in done.stderr) == (2, False)
     assert min(farm.crashes) in done.stdout
     assert "executions in" in done.stdout
-    assert done.stdout.endswith("ended by its surroundings\n")
+    assert done.stdout.endswith("because a system error occurred\n")
 
 
 @pytest.mark.parametrize("streams", [">&- <&-", "2>/dev/full"])
