@@ -1,4 +1,4 @@
-"""Check: what an encoder writes is read back the same, under every documented option."""
+"""The `roundtrip` check: an encoder's output decodes to the same value with every option."""
 
 from __future__ import annotations
 
@@ -15,22 +15,23 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.formats.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Trial:
-    """One value on its way there and back, and what is known of it already."""
+    """A value to encode and decode, with cached results."""
 
     origin: str
     value: object
     kept: dict[Normal, object] = dataclasses.field(default_factory=dict)
     done: set[tuple[bytes, object, object]] = dataclasses.field(default_factory=set)
-    """Bytes that were read back before: most options change nothing for most values."""
+    """The outputs that were already read back. Most options do not change most outputs."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when a value, decoded or built from the input, does not come back."""
+    """Raise Violation if a value decoded or generated from `data` changes in a round trip."""
     for variant in modes(subject, data):
         for trial in _trials(data, variant):
             for option, encoder in variant.encoders.items():
@@ -46,7 +47,9 @@ def _trials(data: bytes, subject: Implementation) -> Iterator[_Trial]:
     if read.accepted:
         yield _Trial("read before", read.value)
     if subject.build is not None:
-        yield _Trial("made", subject.build(Recipe(data)))
+        trial = _Trial("made", subject.build(Recipe(data)))
+        note("value to encode", lambda: trial.value)
+        yield trial
 
 
 def _require_back(trial: _Trial, subject: Implementation, encoder: Encoder, what: str) -> None:
@@ -65,18 +68,19 @@ def _require_back(trial: _Trial, subject: Implementation, encoder: Encoder, what
     trial.done.add((written, decode, keeps))
     back = outcome(decode, written)
     if not back.accepted:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} refuses what it wrote ({what}): {back.refused}",
-            f"{brief(written)} for {brief(trial.value)}",
+            f"it encodes {brief(trial.value)} as {brief(written)}",
         )
     found = difference(normal(back.value), expected)
     if found is not None:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} does not give back what it wrote ({what}): {found[0]}",
-            f"{found[1]}; written {brief(written)}",
+            f"{found[1]}; the encoding is {brief(written)}",
         )
     if encoder.canonical and encoder.encode(back.value) != written:
-        raise Violation(
+        raise reworded(
             f"roundtrip: {subject.name} writes other bytes the second time ({what})",
-            f"{brief(encoder.encode(back.value))} after {brief(written)}",
+            expected=written,
+            actual=encoder.encode(back.value),
         )

@@ -1,7 +1,7 @@
-"""What sqlparse is asked to do: split, parse, lex, and walk the tree; formatting has its own file.
+"""The operations of sqlparse, including lexing, parsing and walking the tree.
 
-Documented: SQLParseError for what is too deep, too long, or an option of no meaning. Whatever it
-is given comes back: nothing that is not blank is lost between statements or in the tree.
+sqlparse documents SQLParseError for input that is too deep or too long, and for invalid options. It
+must preserve its input: only whitespace may be lost between statements or in the tree.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from fuzzfarm.targets.sql.sqlparse_split import is_certain, split
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ROOM: Final = 150
-"""Frames that parsing may take: sqlparse allows 100 levels of nesting, for which it needs 113."""
+"""The stack frames allowed for parsing. sqlparse needs 113 for its limit of 100 nesting levels."""
 _TYPES: Final = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE", "DROP", "ALTER"})
 _BLOCKS: Final = frozenset(("case", "begin", "if", "for", "foreach", "loop", "while", "end"))
 _DOTTED: Final = re.compile(r"[a-z]\w*(?:\.[a-z]\w*)+")
@@ -41,7 +41,7 @@ _CALL: Final = re.compile(rf"foo\({_ARGUMENT}(?:,{_ARGUMENT})*\)")
 
 
 def operations() -> dict[str, Operation]:
-    """By name; `format` first, as it uses all the others."""
+    """Return the operations by name. `format` is first, because it exercises all the others."""
     return {
         "format": format_,
         "split": Knowing(split, is_certain),
@@ -54,13 +54,17 @@ def operations() -> dict[str, Operation]:
 
 
 def lex(text: str, _choices: Choices) -> None:
-    """Tokens join to the text."""
+    """Check that the lexer's tokens join to the text."""
     if "".join(value for _, value in lexer.tokenize(text)) != text:
-        raise Violation("total: the tokens of sqlparse do not join to the text")
+        raise Violation(
+            "total: the tokens of sqlparse do not join to the text",
+            expected=text,
+            actual="".join(value for _, value in lexer.tokenize(text)),
+        )
 
 
 def parse(text: str, _choices: Choices) -> None:
-    """Statements join to the text, but for blanks at its end."""
+    """Check that the parsed statements join to the text, except for trailing whitespace."""
     _parsed(text)
 
 
@@ -72,36 +76,44 @@ def _parsed(text: str) -> tuple[Any, ...]:
         return ()
     joined = "".join(map(str, statements))
     if not text.startswith(joined) or text[len(joined) :].strip():
-        raise Violation("total: the statements of sqlparse.parse do not join to the text")
+        raise Violation(
+            "total: the statements of sqlparse.parse do not join to the text",
+            expected=text,
+            actual=joined,
+        )
     return statements
 
 
 def walk(text: str, choices: Choices) -> None:
-    """Every documented question to every token of the tree has an answer."""
+    """Call every documented accessor on every token of the tree, and check the results."""
     statements = _parsed(text)
     nested = _is_nested(text)
     for statement in statements:
         _require_type(statement)
         _require_list(statement)
         if statement.get_type() is None:
-            raise Violation("total: get_type answers nothing")
+            raise Violation("total: get_type returns None", key="total: get_type answers nothing")
         for token in _all(statement):
             _ask(token, choices)
             if token.has_ancestor(statement) != (token is not statement):
-                raise Violation("total: has_ancestor does not know the statement of a token")
+                raise Violation(
+                    "total: has_ancestor is wrong about a token's statement",
+                    key="total: has_ancestor does not know the statement of a token",
+                )
             if nested and token.is_group:
                 _require_grouped(token)
         if choices.flag():
             statement._pprint_tree(f=io.StringIO())
             statement.get_token_at_offset(len(str(statement)) // 2)
-    for statement in statements:  # at last: it fails for most functions, and must hide nothing
+    # This comes last, because it fails for most functions and would hide other bugs.
+    for statement in statements:
         for token in _all(statement):
             if hasattr(token, "get_window"):
                 token.get_window()
 
 
 def _is_nested(text: str) -> bool:
-    """Whether round brackets are certainly closed in order, and nothing else opens or closes."""
+    """Return whether the parentheses are balanced and the text has no block keywords."""
     depth = 0
     if not is_plain(text):
         return False
@@ -115,15 +127,18 @@ def _is_nested(text: str) -> bool:
 
 
 def _require_grouped(group: Any) -> None:
-    """No bracket opens in it, but for the one that it is if it is a Parenthesis."""
+    """Raise Violation if a group directly contains a `(` that is not its own as a Parenthesis."""
     own = 1 if type(group).__name__ == "Parenthesis" else 0
     opened = sum(token.ttype is tokens.Punctuation and token.value == "(" for token in group.tokens)
     if opened > own:
-        raise Violation("total: a bracket is closed, but no Parenthesis")
+        raise Violation(
+            "total: balanced parentheses are not grouped as a Parenthesis",
+            key="total: a bracket is closed, but no Parenthesis",
+        )
 
 
 def _all(statement: Any) -> Iterable[Any]:
-    """Every token of the tree, which must join to the statement and know its parent."""
+    """Yield every token of the tree, and check its parent links and that the leaves join up."""
     waiting = [statement]
     leaves: list[str] = []
     while waiting:
@@ -131,12 +146,19 @@ def _all(statement: Any) -> Iterable[Any]:
         if token.is_group:
             waiting += reversed(token.tokens)
             if any(child.parent is not token for child in token.tokens):
-                raise Violation("total: a token in the tree of sqlparse has another parent")
+                raise Violation(
+                    "total: a token in sqlparse's tree has the wrong parent",
+                    key="total: a token in the tree of sqlparse has another parent",
+                )
         else:
             leaves.append(token.value)
         yield token
     if "".join(leaves) != str(statement):
-        raise Violation("total: the leaves of a statement do not join to it")
+        raise Violation(
+            "total: the leaves of a statement do not join to it",
+            expected=str(statement),
+            actual="".join(leaves),
+        )
 
 
 def _ask(token: Any, choices: Choices) -> None:
@@ -178,27 +200,39 @@ def _ask_special(token: Any, choices: Choices) -> None:
 
 
 def _require_type(statement: Any) -> None:
-    """The type of a statement that begins with a verb and a word is that verb."""
+    """Check that `get_type` returns the verb of a statement that starts with a verb and a word."""
     pieces = [piece for piece in scan(str(statement)[:200]) if not piece.text.isspace()][:2]
     if len(pieces) < 2 or not (pieces[0].kind == WORD and _is_operand(pieces[1])):
         return
     verb = pieces[0].text.upper()
     found = statement.get_type()
     if verb in _TYPES and verb.isascii() and found != verb:
-        raise Violation("total: get_type is not the verb of the statement", f"{found} for {verb}")
+        raise Violation(
+            "total: get_type is not the verb of the statement", expected=verb, actual=found
+        )
 
 
 def _require_list(statement: Any) -> None:
-    """A list of plain columns at the beginning has as many identifiers as columns."""
+    """Check that a leading list of simple columns has one identifier per column."""
     listed = _LIST.match(str(statement))
     if listed is None:
         return
     columns = listed[1].split(", ")
     lists = [token for token in statement.tokens if type(token).__name__ == "IdentifierList"]
     if not lists or str(lists[0]).strip() != listed[1]:
-        raise Violation("total: a list of columns is no IdentifierList", listed[1])
+        raise Violation(
+            "total: a list of columns is not grouped as an IdentifierList",
+            listed[1],
+            key="total: a list of columns is no IdentifierList",
+        )
     if len(list(lists[0].get_identifiers())) != len(columns):
-        raise Violation("total: get_identifiers finds another number of columns", listed[1])
+        raise Violation(
+            "total: get_identifiers returns the wrong number of columns",
+            listed[1],
+            key="total: get_identifiers finds another number of columns",
+            expected=len(columns),
+            actual=len(list(lists[0].get_identifiers())),
+        )
 
 
 def _is_operand(piece: Piece) -> bool:
@@ -206,16 +240,24 @@ def _is_operand(piece: Piece) -> bool:
 
 
 def _require_names(identifier: Any) -> None:
-    """The alias is the last word, and the real name the last of dotted ones."""
+    """Check that the alias is the last word, and the real name is the last dotted component."""
     text = str(identifier)
     aliased = _ALIASED.fullmatch(text)
     if aliased and identifier.get_alias() != aliased[1]:
-        raise Violation("total: get_alias is not the alias", f"{identifier.get_alias()} of {text}")
+        raise Violation(
+            "total: get_alias is not the alias",
+            text,
+            expected=aliased[1],
+            actual=identifier.get_alias(),
+        )
     if _DOTTED.fullmatch(text):
         name = identifier.get_real_name()
         if name != text.rpartition(".")[2]:
             raise Violation(
-                "total: get_real_name is not the last of the names", f"{name} of {text}"
+                "total: get_real_name is not the last of the names",
+                text,
+                expected=text.rpartition(".")[2],
+                actual=name,
             )
 
 
@@ -224,5 +266,9 @@ def _require_arguments(function: Any) -> None:
     text = str(function)
     if _CALL.fullmatch(text) and len(found) != text.count(",") + 1:
         raise Violation(
-            "total: get_parameters finds another number of arguments", f"{found} in {text}"
+            "total: get_parameters returns the wrong number of arguments",
+            text,
+            key="total: get_parameters finds another number of arguments",
+            expected=text.count(",") + 1,
+            actual=len(found),
         )

@@ -1,8 +1,8 @@
-"""Check: a host sees and changes what a module exports as the package's documentation says.
+"""The `embedding` check: the host API for a module's exports behaves as documented.
 
-Between calls of exported functions the host reads and writes memory, changes globals and elements
-of tables, and lets them grow; a host function ends a program by an interrupt. The interpreter's
-instance goes through the same steps: every answer, and all that the program does next, is the same.
+Between calls of exported functions, the host reads and writes memory, changes globals and table
+elements, and grows memories and tables. A host function can also interrupt the program. The
+reference interpreter performs the same steps, and all results and later behavior must match.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import differential
 from fuzzfarm.targets.wasm.decoder import decode
@@ -38,11 +39,11 @@ STEPS: Final = 24
 PLAIN: Final = Budget()
 STOPPED: Final = Budget(stops=True)
 Step = tuple[str, str, tuple[Any, ...], str]
-"""What the host does: a method of `Exports`, an export, arguments, and the type of the answer."""
+"""A host action: a method of `Exports`, an export name, arguments and the result type."""
 
 
 def check(data: bytes, subject: Engine) -> None:
-    """Violation where the host is answered otherwise than by the interpreter's instance."""
+    """Raise Violation if a host action gives a different result than on the interpreter."""
     try:
         checked = validate(decode(data))
     except (Invalid, Unsupported):
@@ -52,7 +53,7 @@ def check(data: bytes, subject: Engine) -> None:
     rng = random.Random(zlib.crc32(data))
     try:
         instance = Instance(checked)
-    except Exception:  # a start that traps, or of which nothing is known: `differential` has it
+    except Exception:  # the start function trapped or is undetermined; `differential` covers that
         return
     with _silent():
         if _importable(checked) and rng.random() < 0.3:
@@ -75,7 +76,7 @@ def check(data: bytes, subject: Engine) -> None:
 
 @contextlib.contextmanager
 def _silent() -> Iterator[None]:
-    """Standard output is the host's own: a package that writes there breaks the host's."""
+    """Raise Violation if the package writes to standard output, which belongs to the host."""
     written = io.StringIO()
     with contextlib.redirect_stdout(written):
         yield
@@ -88,7 +89,8 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
     exports = [item for item in checked.module.exports if _usable(checked, item)]
     model = Exports(instance)
     boxes: list[Violation] = []
-    strict = draw.chance(0.1)  # a null in a box is equal to None, and would be all that is found
+    # A boxed null equals None, and reporting it every time would hide other bugs.
+    strict = draw.chance(0.1)
     for _ in range(STEPS if exports else 0):
         export = draw.choice(exports)
         if export.kind == FUNCTION:
@@ -97,6 +99,7 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
         method, name, arguments, letter = _KINDS[export.kind](
             checked, export, model.size(export.name), draw
         )
+        note("host action", (method, name, *arguments))
         theirs = getattr(program, method)(name, *arguments)
         if theirs == UNKNOWN:
             continue
@@ -107,16 +110,22 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
             if expected is None and not strict:
                 continue
             of = "null" if expected is None else "a value"
-            boxes.append(Violation(f"embedding: {what} gives a box around {of}", f"{arguments}"))
+            boxes.append(
+                Violation(
+                    f"embedding: {what} returns a wrapper object for {of}",
+                    f"with the arguments {arguments}",
+                    key=f"embedding: {what} gives a box around {of}",
+                )
+            )
         else:
             _require(mine, theirs, letter, what, arguments)
     differential.require_state(checked, instance, program)
-    if boxes:  # last: it says nothing against what follows
+    if boxes:  # raised last, because a boxed value does not invalidate the later steps
         raise boxes[0]
 
 
 def _importable(checked: Checked) -> bool:
-    """Python's `import` keeps a module for ever: one without memory or imports."""
+    """Return whether a module is cheap and safe to `import`, which keeps it alive forever."""
     module = checked.module
     return not (module.memories or module.imports or module.start is not None)
 
@@ -137,7 +146,10 @@ def _require_described(checked: Checked, program: Any, *, vectors: bool) -> None
     for expected, found in zip(described(checked, names), program.described(names), strict=True):
         if expected != found:
             raise Violation(
-                f"embedding: the type of a {expected[1]} is told wrongly", f"{expected}, {found}"
+                f"embedding: the type of an exported {expected[1]} is reported wrongly",
+                key=f"embedding: the type of a {expected[1]} is told wrongly",
+                expected=expected,
+                actual=found,
             )
 
 
@@ -160,16 +172,27 @@ def _call(checked: Checked, instance: Instance, program: Any, export: Export, dr
     signature = checked.context.functions[export.index]
     arguments = differential.arguments(draw, signature.params)
     mine = instance.call(export.name, arguments)
+    note("call", (export.name, arguments))
     theirs = program.call(export.name, arguments)
     if mine.kind != theirs.kind:
         what = f"{mine.kind} expected, not {theirs.kind}"
-        raise Violation(f"embedding: {what}", f"{export.name}{tuple(arguments)}")
+        raise Violation(
+            f"embedding: {what}",
+            f"{export.name}{tuple(arguments)}",
+            expected=mine.kind,
+            actual=theirs.kind,
+        )
     if mine.kind == "values":
         for letter, expected, found in zip(
             signature.results, mine.values, theirs.values, strict=True
         ):
             if not same(letter, expected, found):
-                raise Violation("embedding: results differ", f"{expected!r}, {found!r}")
+                raise Violation(
+                    "embedding: results differ",
+                    f"in {export.name}{tuple(arguments)}",
+                    expected=expected,
+                    actual=found,
+                )
 
 
 def _require(
@@ -177,11 +200,22 @@ def _require(
 ) -> None:
     if mine.kind != theirs.kind:
         detail = "is refused" if theirs == REFUSED else "is not refused"
-        raise Violation(f"embedding: {what} {detail}", f"{arguments}: {theirs.kind}")
+        raise Violation(
+            f"embedding: {what} is wrongly {'rejected' if theirs == REFUSED else 'accepted'}",
+            f"with the arguments {arguments}",
+            key=f"embedding: {what} {detail}",
+            expected=mine.kind,
+            actual=theirs.kind,
+        )
     for expected, found in zip(mine.values, theirs.values, strict=True):
         alike = same(letter, expected, found) if letter else expected == found
         if not alike:
-            raise Violation(f"embedding: {what} differs", f"{arguments}: {expected!r}, {found!r}")
+            raise Violation(
+                f"embedding: {what} differs",
+                f"with the arguments {arguments}",
+                expected=expected,
+                actual=found,
+            )
 
 
 def _of_global(checked: Checked, export: Export, _size: int, draw: Draw) -> Step:
@@ -216,7 +250,7 @@ def _of_table(checked: Checked, export: Export, size: int, draw: Draw) -> Step:
 
 
 def _value(checked: Checked, letter: str, draw: Draw) -> Any:
-    """A value that a host gives: as Python has it, so never a NaN that is not quiet."""
+    """Generate a value for the host to pass. Python floats cannot hold a signaling NaN."""
     if letter == "x":
         return 0 if draw.chance(0.03) else draw.choice((None, 1, 7, 1000))
     if letter != "r":
