@@ -37,7 +37,7 @@ def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
 def test_what_is_no_time_is_refused(text: str) -> None:
     """With what can be written instead."""
     with pytest.raises(
-        click.BadParameter, match="give a number of minutes, or e.g. 90s, 5m or 1h30m"
+        click.BadParameter, match=r"give a number of minutes, or e\.g\. 90s, 5m or 1h30m"
     ):
         MINUTES.convert(text, None, None)
 
