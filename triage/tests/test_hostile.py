@@ -152,7 +152,7 @@ def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> N
         assert ended.stderr.count("\n") == 1, command
     for command, ended in result.over_all:
         if is_newer and command[0] != "import":
-            assert (ended.code, "a newer farm" in ended.line) == (2, True), command
+            assert (ended.code, "a newer fuzzfarm" in ended.line) == (2, True), command
             continue
         assert first in ended.stdout, command
         assert second in ended.stdout, command

@@ -319,7 +319,7 @@ def test_for_programs(home: Home, other: Home, capsys: pytest.CaptureFixture[str
     assert (record["journals"], record["corpus"]) == (1, 1)
     (problem,) = record["problems"]
     assert problem["what"] == str(other.crash(first.id))
-    assert "missing or not the one" in problem["reason"]
+    assert "is missing or does not have the SHA-256" in problem["reason"]
 
 
 def test_many_lines_are_cut_short(

@@ -58,7 +58,7 @@ LATE_S = 10.0
 def command(
     seconds: float, seeds: int, only: str, output: pathlib.Path | None, home: pathlib.Path | None
 ) -> int:
-    """Compare `fuzz run --pytest` with repeated pytest runs on bugs injected into real packages.
+    """Compare `fuzz run` with repeated pytest runs on bugs injected into real packages.
 
     Both tools run the package's own Hypothesis tests for the same CPU time. First, each suite is
     fuzzed without an injected bug for the whole time budget.
