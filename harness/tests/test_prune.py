@@ -188,9 +188,9 @@ def test_a_sandboxed_worker_can_lock_its_corpus_index(tmp_path: pathlib.Path, mo
     """Pruning works for a target that may not write to the system's temporary folder."""
     project = projects.write_project(tmp_path, {"one": "pass"})
     home, key = open_home(project.folder / ".fuzz"), Key("mine", "one")
-    stock(home, key, [b"x", b"xx", b"xxx"], own=NEEDED)
+    stock(home, key, [b"x" * size for size in range(1, 71)], own=NEEDED)
     done = project.command("corpus", "prune", "mine:one", "--json", FUZZ_SANDBOX=mode)
     assert done.returncode == 0, done.stderr
     (record,) = json.loads(done.stdout)
-    assert (record["inputs_before"], record["inputs"]) == (3, 1)
+    assert (record["inputs_before"], record["inputs"]) == (70, 1)
     assert list(everything(home)[key].values()) == [b"x"]

@@ -47,7 +47,8 @@ def test_documents_and_templates_import_only_public_names() -> None:
         for name in imported(file.text)
     }
     assert ("harness/templates/parse.py.txt", "fuzzfarm.Violation") in used
-    assert {(path, name) for path, name in used if name not in PUBLIC} == set()
+    old_forms = {("docs/upgrading.md", f"{top}targets.kinds.Target") for top in ("", "fuzzfarm.")}
+    assert {(path, name) for path, name in used if name not in PUBLIC} == old_forms
 
 
 def test_every_form_of_import_is_seen() -> None:
