@@ -26,7 +26,7 @@ def test_every_target_is_shown_with_checks_and_subjects() -> None:
     lines = result.stdout.splitlines()
     assert any(line.startswith("canary  A target that fails on purpose") for line in lines)
     assert any(line.split()[:2] == [":sing", "fuzz"] for line in lines)
-    assert any(line.split()[:4] == ["@reference", "in", "the", "target"] for line in lines)
+    assert any(line.split()[:4] == ["@reference", "no", "package", "needed"] for line in lines)
     assert result.stderr.startswith("broken: absent_q: ")
     assert "there is no module 'absent_q'" in result.stderr
 
