@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final
-
-KEY_NOTE: Final = "Crash key: "
+KEY_NOTE = "Crash key: "
 """The beginning of the line with which a traceback shows a key that differs from the message."""
-MAX_VALUE: Final = 400
+MAX_VALUE = 400
 """The number of characters of an expected or actual value that are shown."""
-_ABSENT: Final = object()
+_ABSENT = object()
 
 
 class Violation(AssertionError):
