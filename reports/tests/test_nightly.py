@@ -80,7 +80,10 @@ def test_new_targets_are_jobs_by_themselves() -> None:
     assert {"resp", "kv", "kv-stress", "release-build"} <= jobs.keys()
     assert "canary" not in jobs
     assert (jobs["resp"].minutes, jobs["kv-stress"].minutes) == (2.5, None)
-    assert dict(jobs["kv-stress"].thresholds)["ends"] == "keys expire at most 50 ms early and 200 ms late"
+    assert (
+        dict(jobs["kv-stress"].thresholds)["ends"]
+        == "keys expire at most 50 ms early and 200 ms late"
+    )
     (one,) = plan(discover(), Settings(("resp:parse@redis-py",)))
     assert (one.name, one.select) == ("resp-parse-redis-py", ("resp:parse@redis-py",))
 
