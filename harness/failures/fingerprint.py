@@ -252,8 +252,9 @@ def before_values(message: str) -> str:
 
 
 def template(message: str) -> str:
-    """Return the constant part of a message in lower case, with normalized spaces and no outer
-    punctuation.
+    """Return a message's first line up to its first variable value.
+
+    The result is in lower case, with single spaces and without outer punctuation.
     """
     return " ".join(before_values(message).split()).strip(_EDGES).lower()
 

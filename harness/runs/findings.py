@@ -86,8 +86,10 @@ class Findings:
         data: bytes,
         recent: pathlib.Path | None = None,
     ) -> None:
-        """Queue a failure for reproduction, unless it repeats one that is already known.
+        """Queue a failure for reproduction.
 
+        A known failure is queued again only if its input is much smaller, or if its replays showed
+        another fingerprint.
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)

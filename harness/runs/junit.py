@@ -32,7 +32,7 @@ class Junit:
         self._crashes: dict[str, list[CrashFound]] = {}
 
     def hear(self, said: Said) -> None:
-        """Record one event."""
+        """Add an event of the run to the JUnit report, and write the file when the run finishes."""
         job = said.job or ""
         match said.event:
             case CrashFound() as found if found.failed_again and not found.accepted:

@@ -71,9 +71,9 @@ class Remote(Runtime):
         return found
 
     def clear(self) -> None:
-        """Remove this process's functions and tables.
+        """Delete the functions and tables that this worker created in the runtime under test.
 
-        The next request reports a runtime that is down.
+        If the runtime is down, ignore that, because the next request will report it.
         """
         with contextlib.suppress(FarmError):
             super().clear()

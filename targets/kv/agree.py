@@ -105,7 +105,7 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
 
     The in-process form can be a hundred times as fast. While fuzzing, TCP is therefore used only
     for inputs with blocking clients and for some short inputs. A replay sends a short input to both
-    forms.
+    forms. Once TCP has used its share of the time, an input with blocking clients is sent nowhere.
     """
     if pair.networked is None or pair.networked is pair.subject:
         return [pair.subject]

@@ -131,7 +131,7 @@ def _exchange_rows(subject: Reader, table: Table, setting: Setting, damage: Choi
     rows = _told(table.rows, subject.name, lambda: read(data))
     if rows is None:
         raise Violation(
-            f"events: {table.rows.name}: the event is skipped",
+            f"events: {table.rows.name}: the reader returns nothing for a valid row event",
             key=f"events: {table.rows.name}: the event is left out",
         )
     _told(table.rows, subject.name, lambda: rows.rows)

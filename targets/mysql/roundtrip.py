@@ -134,7 +134,10 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
     reader = packets.PacketReader()
     found = reader.feed(sent)
     if not found:
-        raise Violation("roundtrip: the client sends nothing")
+        raise Violation(
+            "roundtrip: the client sends no complete packet, not even its login",
+            key="roundtrip: the client sends nothing",
+        )
     flags = _require_login(found[0].payload, dialog.options)
     attributes = bool(flags & QUERY_ATTRIBUTES) and dialog.options.attributes
     values = SETS[dialog.options.parameters % len(SETS)]

@@ -44,7 +44,10 @@ class Client:
         """The most recent status flags from the server."""
 
     async def send(self, command: bytes, cuts: Sequence[int] = ()) -> None:
-        """Send a command in chunks, cycling through the sizes in `cuts`."""
+        """Send a command in chunks, cycling through the sizes in `cuts`.
+
+        After `MOST_CUTS` chunks, or if `cuts` is empty, send the rest at once.
+        """
         Client.last_command = command
         self.line.sequence = 0
         for piece in pieces(self.line.framed(command), cuts):

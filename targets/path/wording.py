@@ -6,10 +6,10 @@ Crash IDs are made from those phrases, so they must never change. This table wor
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.phrases import replace_phrases
 
 PHRASES: Final = {
     "shows a file": "leaks a file",
@@ -76,10 +76,8 @@ PHRASES: Final = {
     "parts that take many times the file": "a multipart response many times larger than the file",
 }
 """Maps a phrase of a crash key to the words that a report shows."""
-_ANY: Final = "|".join(map(re.escape, sorted(PHRASES, key=len, reverse=True)))
 
 
 def reworded(key: str, detail: str = "", **values: object) -> Violation:
     """Return a violation with this crash key. `values` may hold `expected` and `actual`."""
-    summary = re.sub(rf"\b(?:{_ANY})\b", lambda found: PHRASES[found[0]], key)
-    return Violation(summary, detail, key=key, **values)
+    return Violation(replace_phrases(key, PHRASES), detail, key=key, **values)

@@ -131,7 +131,7 @@ def test_a_module_that_kills_the_runtime_is_a_crash(start, monkeypatch) -> None:
     monkeypatch.setenv("FUNCTIONS_KEY", "key" * 11)
     server = start(http(deadly=b"POST"))
     runtime = remote.at_address(server.address)
-    with pytest.raises(Violation, match="ends a connection unanswered"):
+    with pytest.raises(Violation, match="closes the connection without a response"):
         deploy.check(b"module", runtime)
     with pytest.raises(ServerGoneError, match="POST /functions/v1/deploy"):
         deploy.check(b"another", runtime)

@@ -120,7 +120,7 @@ def test_a_circle_ends(graphs: None) -> None:
         ("raises", "raises ValueError: no graph"),
         ("empty", "has no request at its root"),
         ("fixed", "has no fuzzable value"),
-        ("odd", "cannot be rendered: OSError: no bytes"),
+        ("odd", "cannot be turned into bytes: OSError: no bytes"),
         ("gone", "has no 'gone'"),
     ],
 )

@@ -112,7 +112,7 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
             of = "null" if expected is None else "a value"
             boxes.append(
                 Violation(
-                    f"embedding: {what} returns a wrapper object for {of}",
+                    f"embedding: {what} returns its own wrapper object instead of {of}",
                     f"with the arguments {arguments}",
                     key=f"embedding: {what} gives a box around {of}",
                 )

@@ -50,7 +50,7 @@ def in_docstring(text: str) -> str:
 
 
 def _parts(data: bytes) -> list[str]:
-    """Return literals, and products of literals, whose concatenation is `data`."""
+    """Return Python expressions that concatenate to `data`, with long repeats as `b"ab" * 50`."""
     parts: list[str] = []
     at = 0
     for found in _REPEATED.finditer(data):

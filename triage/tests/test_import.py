@@ -190,7 +190,7 @@ BAD_EXPORTS = {
     ),
     "no facts": (
         '{"format": 1, "crashes": [{"input": "", "trace": "", "id": "crash-0123456789ab"}]}',
-        "it lacks 'format'",
+        "the field 'format' is missing",
     ),
 }
 
@@ -296,7 +296,7 @@ def test_a_journal_that_grew_is_replaced(
     theirs, ours = (place.run(RUN) / "events.jsonl" for place in (other, home))
     whole = theirs.read_bytes() + b'{"event": "RunFinished"}\n'
     theirs.write_bytes(whole)
-    assert "1 runs and 0 inputs" in ran(capsys, "import", other.root)[1]
+    assert "1 runs and 0 corpus inputs" in ran(capsys, "import", other.root)[1]
     assert ours.read_bytes() == whole
     theirs.write_bytes(whole[:10])
     assert ran(capsys, "import", other.root)[0] == 0
@@ -360,7 +360,7 @@ def test_what_killed_imports_left_is_removed(
         (["note.txt"], "not recognized as a state directory, archive, export or crash file"),
         (["note.txt", "--max-mib", "0"], "--max-mib 0: give a number of at least 1"),
         (["note.txt", "--on", "canry"], "unknown target 'canry': did you mean canary?"),
-        (["note.txt", "--on", "resp:*"], "--on resp:* means resp:"),
+        (["note.txt", "--on", "resp:*"], "--on resp:* selects resp:"),
         (["note.txt", "--on", "resp:parse@"], "malformed selection"),
     ],
 )

@@ -32,7 +32,7 @@ LATE_S = 10.0
     type=SECONDS,
     default=60.0,
     show_default=True,
-    help="Limit each run to this many CPU seconds.",
+    help="Limit each run to this many seconds: CPU time for pytest, and wall time for fuzzfarm.",
 )
 @click.option(
     "--seeds",
@@ -60,8 +60,8 @@ def command(
 ) -> int:
     """Compare `fuzz run` with repeated pytest runs on bugs injected into real packages.
 
-    Both tools run the package's own Hypothesis tests for the same CPU time. First, each suite is
-    fuzzed without an injected bug for the whole time budget.
+    Both tools run the package's own Hypothesis tests, and their CPU times are compared. First, each
+    suite is fuzzed without an injected bug for the whole time budget.
 
     Exit with code 1 if that run fails a test or does not end on time, or if fuzzfarm is faster than
     pytest on fewer than five bugs. pytest reports an immediate failure sooner, because it starts

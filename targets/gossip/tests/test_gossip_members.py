@@ -187,7 +187,7 @@ def test_what_happens_once_is_no_verdict() -> None:
 def test_a_scenario_that_is_not_there_is_refused() -> None:
     assert set(SCENARIOS) == set(gossip.MEMBERS)
     for text in (b"storm 1", b"moves 0", b"moves x"):
-        with pytest.raises(FarmError, match="write a scenario and its scale: mishaps, moves"):
+        with pytest.raises(FarmError, match=r"write a scenario \(mishaps, moves"):
             check(text, Serf())
 
 

@@ -240,7 +240,7 @@ def test_a_server_that_somebody_else_ends_shows_nothing(pair, number, said) -> N
         before = remarks.told()
         os.kill(pair.judge.pid, number)
         act()
-        assert f"servers {said} by somebody else" in remarks.told() != before
+        assert f"a server that was {said} by another process" in remarks.told() != before
 
 
 def test_a_late_reply_is_not_taken_for_the_next(pair, monkeypatch) -> None:

@@ -44,5 +44,5 @@ def test_a_planted_fault_is_noticed(monkeypatch, name: str, scenario: str) -> No
 
 @pytest.mark.parametrize("data", [b"calm 1", b"storm 0", b"storm x", b"\xff"])
 def test_what_is_no_scenario_is_told(data: bytes) -> None:
-    with pytest.raises(FarmError, match="write a scenario and its scale: storm, ends"):
+    with pytest.raises(FarmError, match=r"write a scenario \(storm, ends"):
         check(data, subjects.reference())

@@ -123,7 +123,7 @@ def test_a_planted_fault_is_noticed(fault: str, pieces: list[bytes], said: str) 
 
 
 @pytest.mark.parametrize(
-    ("number", "said"), [(signal.SIGKILL, "servers killed"), (signal.SIGSTOP, "servers frozen")]
+    ("number", "said"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
 def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: str) -> None:
     harmless = dialog(LOGIN + encode((b"SET", KEY, b"1")))
@@ -131,7 +131,7 @@ def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: 
     before = check.pid_of(valkey)
     os.kill(before, number)
     check.check(harmless, valkey)
-    assert f"{said} by somebody else" in remarks.told()
+    assert f"a server that was {said} by another process" in remarks.told()
     check.check(harmless, valkey)
     assert check.pid_of(valkey) != before
     with pytest.raises(ProcessLookupError):

@@ -242,8 +242,8 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
             "apps = 1 is not a table: write .tool.fuzzfarm.apps.shop. start = ",
         ),
         ("[tool.fuzzfarm.apps.shop]\nstart = ''", "'' is an empty command: name a program"),
-        ("[tool.fuzzfarm.apps.shop]\nport = 1", "has 'port'; there are: start, prepare"),
-        ("[tool.fuzzfarm.apps.shop]\npages = []", "lacks start: give a text"),
+        ("[tool.fuzzfarm.apps.shop]\nport = 1", "has the unknown key 'port': use start, prepare"),
+        ("[tool.fuzzfarm.apps.shop]\npages = []", "lacks the key start: give a string"),
         (
             "[tool.fuzzfarm.apps.shop]\nstart = 'a \"b'",
             "is not a valid command: No closing quotation",

@@ -300,7 +300,12 @@ def _unit_apart(one: datetime.datetime, other: datetime.datetime) -> str:
 def _first_between(
     step: _Step, low: Moment, high: Moment, spread: datetime.timedelta
 ) -> Moment | None:
-    """Return the first required match strictly between `low` and `high`, or None."""
+    """Return the first wall-clock time strictly between `low` and `high` at which the schedule must
+    fire.
+
+    Return None if there is none. A time that a clock change makes optional does not count, and
+    `spread` widens the search to allow for clock changes.
+    """
     walls = instants.walls_between(
         step.schedule,
         _bounded(instants.wall_of(low, step.zone), -spread),

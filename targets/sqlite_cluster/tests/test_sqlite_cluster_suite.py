@@ -211,7 +211,7 @@ def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp
 
 @pytest.mark.parametrize("data", [b"calm 1", b"rows 0", b"rows x", b"\xff"])
 def test_what_is_no_scenario_is_told(data: bytes) -> None:
-    with pytest.raises(FarmError, match="write a scenario and its scale: election, rows"):
+    with pytest.raises(FarmError, match=r"write a scenario \(election, rows"):
         check(data, reference())
 
 

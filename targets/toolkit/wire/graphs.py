@@ -108,7 +108,9 @@ class Walk:
                 failed += 1
                 if failed == number + 1 == GIVEN_UP:
                     raised = f"{type(error).__name__}: {one_line(error)}"
-                    raise FarmError(f"has requests that cannot be rendered: {raised}") from error
+                    raise FarmError(
+                        f"has requests that cannot be turned into bytes: {raised}"
+                    ) from error
                 continue
             if sum(map(len, messages)) <= self._most_bytes:
                 yield messages

@@ -75,7 +75,11 @@ class Json:
         raise ValueError("no JSON")
 
     def dumps(self, shape: Any) -> bytes:
-        """Return the document as compact JSON; raise ValueError if the tree is not valid JSON."""
+        """Return the document as bytes: its JSON in compact form, with the surrounding text
+        unchanged.
+
+        Raise ValueError if `shape` is not a valid document.
+        """
         if not isinstance(shape, Document):
             raise ValueError("no document")
         text = shape.before + "".join(_written(shape.value)) + shape.after
