@@ -147,8 +147,8 @@ def test_a_night_is_run_and_told(project: pathlib.Path, tmp_path: pathlib.Path) 
     [
         ("minutes = 0", "minutes = 0: give a number above 0"),
         ("total_minutes = -1", "total_minutes = -1: give a number above 0"),
-        ('select = "resp"', "select = 'resp': give a list of texts"),
-        ("hours = 1", "has 'hours'; there are: select, minutes, total_minutes"),
+        ('select = "resp"', "select = 'resp' has the wrong type: give a list of non-empty strings"),
+        ("hours = 1", "has the unknown key 'hours': use select, minutes, total_minutes"),
     ],
 )
 def test_a_wrong_table_is_told(project: pathlib.Path, text: str, said: str) -> None:

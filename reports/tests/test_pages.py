@@ -95,7 +95,7 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     browser.one(f"#{ids[31]} .title").click()
     assert "closes the connection" in browser.one(".sequence").text
     assert "1.5 ● kill(one=4)" in browser.one(".lanes").text
-    assert "50 ms early, 200 ms late" in browser.one("#suites").get_property("textContent")
+    assert "50 ms early and 200 ms late" in browser.one("#suites").get_property("textContent")
     assert browser.one("#history tbody td:last-child a").get_property("hash") == f"#{ids[0]}"
     assert browser.value("document.querySelectorAll('svg').length") == 5
     assert browser.value("document.documentElement.scrollWidth") <= width

@@ -197,7 +197,7 @@ def test_a_tolerated_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     done = farm.fuzz(*RUN)
     assert done.code == 0
     assert f"{number.id} (ValueError in examples.fragile.subject.number" in done.stderr
-    assert "does not happen any more" in done.stderr
+    assert "no longer reproduces" in done.stderr
     assert farm.triage("accept", number.id, "--undo").code == 0
     assert farm.triage("accept", number.id, "--undo").code == 2
 
@@ -282,4 +282,4 @@ def test_a_crash_of_an_unknown_target_is_told(farm: Farm, tmp_path: Path) -> Non
     for verb in (["keep"], ["accept", "--reason", "r"]):
         done = elsewhere.triage(*verb, crash.id)
         code, err = done.code, done.stderr
-        assert (code, "go to the project" in err) == (2, True)
+        assert (code, "run this in the project" in err) == (2, True)

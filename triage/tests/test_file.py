@@ -49,7 +49,7 @@ def test_a_crash_becomes_an_issue_that_says_everything(desk: Desk) -> None:
     }
     for said in (
         f"<!-- fuzzfarm {crash.id} -->",
-        "only the documented error",
+        "only documented errors are raised",
         "00000000  24 2d 30 0d 0a",
         "b'$-0\\r\\n'",
         "JC0wDQo=",

@@ -121,7 +121,7 @@ def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
                 os.kill(child.worker.pid, signal.SIGKILL)
             yield from [b"slow"] * 50
 
-    with pytest.raises(FarmError, match=r"the minimizing process ended \(SIGKILL\)"):
+    with pytest.raises(FarmError, match=r"the minimizing process exited unexpectedly \(SIGKILL\)"):
         pool.find(cases(), True)
 
 
