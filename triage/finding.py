@@ -9,7 +9,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import notes
-from fuzzfarm.triage.export.entry import Entry, path_of
+from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe
 
 MAX_LINES = 12

@@ -14,9 +14,9 @@ from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
+from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export import junit, markdown, records, sarif
 from fuzzfarm.triage.export.closure import Library
-from fuzzfarm.triage.export.entry import entries
 from fuzzfarm.triage.export.standalone import file_name, pytest_file
 from fuzzfarm.triage.text import safe
 

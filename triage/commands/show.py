@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export.entry import entries
+from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
 

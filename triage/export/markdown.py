@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export.entry import Entry
+from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.markup import code, fence, inline
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 

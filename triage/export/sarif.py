@@ -18,7 +18,7 @@ from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export.entry import Entry, path_of
+from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"

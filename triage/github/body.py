@@ -13,7 +13,7 @@ import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export.entry import Entry
+from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally

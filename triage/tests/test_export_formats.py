@@ -19,8 +19,8 @@ from fuzzfarm.harness.crashes.store import change, crashes, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.triage.commands import import_
+from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.export import junit, markdown, records, sarif
-from fuzzfarm.triage.export.entry import Entry
 from fuzzfarm.triage.tests.frail import KINDS, sighting
 
 DATA = pathlib.Path(__file__).parent / "data"

@@ -16,7 +16,7 @@ from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, place, write
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.entry import entries
+from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export.standalone import file_name, pytest_file
 from fuzzfarm.triage.tests.frail import KINDS, pytest_output, run_pytest, sighting, write_project
 from fuzzfarm.triage.tests.splits import SPLITS, Split, write_splits

@@ -13,7 +13,7 @@ from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit.notes import HEADING
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export.entry import Entry
+from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.tests.filing import sighting
 from fuzzfarm.triage.tests.frail import BARE, pytest_output, write_files
