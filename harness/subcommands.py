@@ -10,10 +10,14 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.project_python import entry
-
-python_option = click.option(entry.OPTION, metavar="PATH", expose_value=False, help=entry.HELP)
-"""Shows `--python` in a command's help. `entry.enter` has taken it before click sees it."""
+python_option = click.option(
+    "--python",
+    metavar="PATH",
+    expose_value=False,
+    help="Run the project's code in this interpreter or environment. The default is the active "
+    "virtual environment, or else .venv.",
+)
+"""Shows `--python` in a command's help. `project_python` takes it before click sees it."""
 
 
 class Verbs(click.Group):

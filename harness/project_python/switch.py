@@ -18,7 +18,7 @@ import urllib.parse
 
 from fuzzfarm.harness import early_start, signals
 from fuzzfarm.harness.instrumentation import code_cache
-from fuzzfarm.harness.project_python import entry
+from fuzzfarm.harness.project_python import finding
 from fuzzfarm.harness.project_python.interpreter import Interpreter, probe
 from fuzzfarm.targets.support import farm_packages
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -37,7 +37,7 @@ def continue_in(given: str, program: str, package: str, *, is_named: bool) -> in
             return None
         python = probe(given)
         if is_named and sys.argv[1] == "run":
-            entry.remember(python.executable)
+            finding.remember(python.executable)
         if python.is_current:
             return None
         variables = variables_for(python)
@@ -106,7 +106,7 @@ def _has_project() -> bool:
         for file in pathlib.Path(folder).glob("*.dist-info/direct_url.json"):
             with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
                 url = urllib.parse.urlsplit(json.loads(file.read_bytes())["url"])
-                is_folder = url.scheme == "file" and not entry.is_tool()
+                is_folder = url.scheme == "file" and not finding.is_tool()
                 if is_folder and here.is_relative_to(urllib.parse.unquote(url.path)):
                     return True
     return False
