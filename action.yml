@@ -25,6 +25,9 @@ inputs:
   issues:
     description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
     default: "false"
+  public-key:
+    description: Encrypt private crashes to this age public key, so that they can be kept in the cache and the artifact.
+    default: ""
 
 outputs:
   new-crashes:
@@ -43,6 +46,17 @@ outputs:
 runs:
   using: composite
   steps:
+    # Scheduled events may not describe the repository. Asking here keeps the token away from the step that runs the project's code.
+    - name: Look up the repository
+      id: repository
+      if: inputs.mode != 'release'
+      shell: bash
+      env:
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ github.event.repository.private }}
+        FUZZFARM_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+        GITHUB_TOKEN: ${{ github.token }}
+      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" repository'
+
     - name: Restore the corpus and crashes from the cache
       id: cache
       if: inputs.corpus != 'artifact' && inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release'
@@ -59,7 +73,9 @@ runs:
       env:
         FUZZFARM_NAME: ${{ inputs.name }}
         FUZZFARM_WITH: ${{ inputs.with }}
-        FUZZFARM_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+        FUZZFARM_DEFAULT_BRANCH: ${{ steps.repository.outputs.default-branch }}
+        FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" earlier'
 
@@ -91,6 +107,8 @@ runs:
         FUZZFARM_CORPUS: ${{ inputs.corpus }}
         FUZZFARM_NAME: ${{ inputs.name }}
         FUZZFARM_EARLIER: ${{ steps.earlier.outputs.earlier }}
+        FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
         GITHUB_TOKEN: ${{ (inputs.mode == 'publish' || inputs.mode == 'merge') && github.token || '' }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
 
@@ -107,6 +125,8 @@ runs:
       shell: bash
       env:
         FUZZFARM_MODE: publish
+        FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
         FUZZFARM_WITH: ${{ inputs.with }}
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'

@@ -22,7 +22,9 @@ def main(arguments: list[str]) -> int:
     try:
         masking.begin()
         asked = read(os.environ)
-        if arguments == ["earlier"]:
+        if arguments == ["repository"]:
+            outputs = github.repository(os.environ)
+        elif arguments == ["earlier"]:
             outputs = github.spare(os.environ, f"{ARTIFACT}{asked.name}")
         elif asked.mode == "publish":
             outputs = {"code": str(publish(asked, os.environ))}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import gzip
 import json
 import urllib.parse
@@ -29,6 +30,24 @@ def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[R
     except (OSError, ValueError, KeyError):
         return []
     return found
+
+
+def repository(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the step outputs `private` and `default-branch`, from the event or else the API.
+
+    `private` is `true`, `false`, or empty if the API did not answer.
+    """
+    private = environment.get("FUZZFARM_REPOSITORY_PRIVATE", "")
+    branch = environment.get("FUZZFARM_DEFAULT_BRANCH", "")
+    if not private or not branch:
+        with (
+            contextlib.suppress(OSError, ValueError, KeyError),
+            urllib.request.urlopen(_request(environment, ""), timeout=TIMEOUT_S) as answer,
+        ):
+            found = json.load(answer)
+            private = private or json.dumps(found["private"])
+            branch = branch or found["default_branch"]
+    return {"private": private, "default-branch": branch or "main"}
 
 
 def upload(environment: Mapping[str, str], sarif: bytes) -> str:
@@ -58,7 +77,7 @@ def _request(
     if token := environment.get("GITHUB_TOKEN"):
         headers["Authorization"] = f"Bearer {token}"
     url = f"{api}/repos/{environment.get('GITHUB_REPOSITORY', '')}/{what}"
-    return urllib.request.Request(url, body, headers)
+    return urllib.request.Request(url.removesuffix("/"), body, headers)
 
 
 def spare(environment: Mapping[str, str], name: str) -> dict[str, str]:

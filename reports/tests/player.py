@@ -52,6 +52,8 @@ def filled(text, context: dict) -> str:
 
     def told(found: re.Match) -> str:
         result = value(found[1], context)
+        if isinstance(result, bool):
+            return str(result).lower()
         return "" if result is None else str(result)
 
     return EXPRESSION.sub(told, str(text))
