@@ -5,6 +5,8 @@ from __future__ import annotations
 import signal
 import subprocess
 import sys
+import threading
+from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness import signals
@@ -13,6 +15,8 @@ from fuzzfarm.targets.support import descriptors
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
 _PACKAGES: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
 """The package that implements each command."""
+STOP_S: Final = 6.0
+"""The time in which a terminated command must end. A cancelled GitHub job has 10 s in total."""
 
 
 def fuzz(*arguments: str, python: str = sys.executable) -> list[str]:
@@ -20,21 +24,33 @@ def fuzz(*arguments: str, python: str = sys.executable) -> list[str]:
     return [python, "-P", "-c", CODE.format("harness"), *arguments]
 
 
-def follow(command: str, *arguments: str) -> tuple[int, str]:
+def follow(
+    command: str, *arguments: str, show: Callable[[str], object] | None = None
+) -> tuple[int, str]:
     """Run a fuzzfarm command, copy its output to stderr, and terminate it if a signal arrives.
 
     Return its exit code and its last line of output, which is the error if it could not start.
+    With `show`, each line goes to that function instead of stderr.
     """
     last = ""
     with _start(command, arguments) as process:
         assert process.stdout is not None, "stdout is a pipe"
-        signals.notify(process.terminate)
+        deadline = threading.Timer(STOP_S, process.kill)
+        deadline.daemon = True
+
+        def stop() -> None:
+            process.terminate()
+            if deadline.ident is None:
+                deadline.start()
+
+        signals.notify(stop)
         try:
             for line in process.stdout:
-                _show(line)
+                (show or _show)(line)
                 last = line.strip() or last
         finally:
             signals.notify(None)
+            deadline.cancel()
     return process.returncode, last.removeprefix(f"{command}: ")
 
 

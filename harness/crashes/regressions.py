@@ -36,3 +36,8 @@ def keep(found: Found, check: str, crash: str, data: bytes) -> pathlib.Path:
     path.parent.mkdir(parents=True, exist_ok=True)
     write_atomic(path, data)
     return path
+
+
+def remove(found: Found, check: str, crash: str) -> None:
+    """Remove a regression input from the repository, if it is there."""
+    (rulings.place(found) / FOLDER / check / crash).unlink(missing_ok=True)

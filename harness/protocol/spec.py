@@ -7,6 +7,9 @@ import json
 import pathlib
 from typing import Any
 
+NO_DATABASE = "FUZZ_NO_HYPOTHESIS_DATABASE"
+"""The environment variable that keeps failing test cases out of a test's Hypothesis database."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Spec:

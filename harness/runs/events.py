@@ -13,6 +13,9 @@ from typing import Any, NamedTuple
 
 from fuzzfarm.harness.runs.masked_events import without_secrets
 
+PRIVATE = "private"
+"""The `kind` of a crash in a published event log from which its details were removed."""
+
 
 class RunStarted(NamedTuple):
     """The start of a run, with its settings and the command that repeats it."""

@@ -11,7 +11,7 @@ import pathlib
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from fuzzfarm.harness.crashes import regressions, rulings
+from fuzzfarm.harness.crashes import regressions, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
@@ -262,6 +262,7 @@ class Findings:
         )
         decided = self._decided(job)
         crash, new = self._record(sighting, decided)
+        new = new and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
         accepted = decided.acceptance(crash)

@@ -10,6 +10,7 @@ from typing import Final
 from fuzzfarm.harness.runs import blocked
 from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
+    PRIVATE,
     AttemptBlocked,
     CrashFound,
     CrashTold,
@@ -118,6 +119,8 @@ def shortcomings(heard: Heard) -> Iterator[str]:
 
 def crash_line(found: CrashFound) -> str:
     """Format a crash as one line, for logs."""
+    if found.kind == PRIVATE:
+        return f"{found.crash} {_state(found)}: {found.title}"
     size = counted(found.size_bytes, "byte")
     return f"{found.crash} {_state(found)}, {found.kind}, {size}: {found.title}  {found.replay}"
 

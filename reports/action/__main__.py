@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
+from fuzzfarm.harness import signals
 from fuzzfarm.reports.action import github, say, step
 from fuzzfarm.reports.action.asked import read
 from fuzzfarm.reports.action.merge import ARTIFACT, merge
@@ -30,7 +31,7 @@ def main(arguments: list[str]) -> int:
             outputs = {"code": str(publish(asked, os.environ))}
         elif asked.mode == "merge":
             code, page = merge(asked, os.environ)
-            outputs = {"code": str(code)}
+            outputs = {"code": str(code), "upload": "true"}
             say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
         else:
             outcome = step.work(asked, os.environ)
@@ -45,4 +46,5 @@ def main(arguments: list[str]) -> int:
 
 if __name__ == "__main__":
     output_streams.install()
-    sys.exit(main(sys.argv[1:]))
+    # A cancelled job must still save its results, so a signal only stops the running command.
+    sys.exit(signals.run(lambda: main(sys.argv[1:]), held=True))

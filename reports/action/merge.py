@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import github, history
+from fuzzfarm.reports.action import github, history, privacy
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
@@ -27,6 +27,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
 
     A planned job that uploaded no results counts as failed.
     """
+    privacy.screen_arrived(asked, environment)
     arrived = {
         folder.name.removeprefix(ARTIFACT): folder for folder in asked.arrived.glob(f"{ARTIFACT}*")
     }

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Mapping
 
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.reports.action import github
+from fuzzfarm.reports.action import github, privacy
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 
@@ -16,6 +16,7 @@ def publish(asked: Asked, environment: Mapping[str, str]) -> int:
 
     The crashes come from this job and from the other jobs of the same workflow run.
     """
+    privacy.screen_arrived(asked, environment)
     home = open_home(asked.home)
     arrived = sorted(str(folder.parent) for folder in asked.arrived.glob("*/kept/crashes"))
     code, _ = follow("triage", "import", *arrived, "--home", str(home.root)) if arrived else (0, "")

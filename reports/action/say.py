@@ -20,7 +20,7 @@ MAX_BYTES: Final = 900_000
 """Maximum size of the text in a step summary. GitHub's limit for the whole summary is 1 MiB."""
 _CORPUS: Final = {
     "lost": "**The corpus of earlier runs was not restored**: this run started from the seeds.",
-    "shrunk": "**The corpus has lost inputs** since the last run; the remaining ones were saved.",
+    "shrunk": "**The corpus has lost inputs** since the last run.",
 }
 
 
@@ -33,6 +33,7 @@ def outputs(asked: Asked, outcome: Outcome) -> dict[str, str]:
         "home": str(asked.home),
         "mode": asked.mode,
         "changed": str(outcome.changed).lower(),
+        "upload": "true",
     }
 
 
@@ -49,9 +50,8 @@ def page(asked: Asked, outcome: Outcome) -> str:
     """
     crashes = counted(len(new_crashes(outcome)), "new crash", "es")
     title = crashes if outcome.finished else "the run did not finish"
-    text = (
-        mask(outcome.text).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
-    )
+    whole = "\n".join([*outcome.notes, "", outcome.text]) if outcome.notes else outcome.text
+    text = mask(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
     return "\n".join([f"### fuzzfarm, {asked.mode}: {title}", "", *corpus, fence(text), ""])
 

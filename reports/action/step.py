@@ -12,29 +12,32 @@ import os
 import pathlib
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive.pull import Pulled, pull
-from fuzzfarm.harness.archive.remote import open_place
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.crashes import withheld
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.runs.events import RunFinished, from_json
+from fuzzfarm.harness.protocol.spec import NO_DATABASE
+from fuzzfarm.harness.runs.events import RunFinished
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, summary
-from fuzzfarm.reports.action import history
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action import history, public_corpus, public_events
+from fuzzfarm.reports.action.asked import PULL_REQUESTS, Asked
+from fuzzfarm.reports.action.privacy import FOLDER, SEEN, Privacy, seen
+from fuzzfarm.reports.action.public_events import WITHHELD
+from fuzzfarm.reports.action.public_output import PublicOutput, advice
+from fuzzfarm.reports.action.saved_corpus import SavedCorpus
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.release.project import FILES
 from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
-MANAGED_BY_ACTION: Final = ("cache", "artifact")
-"""Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
 EARLIER: Final = "FUZZFARM_EARLIER"
 """Environment variable that is non-empty if there was no cache entry but an earlier run exists."""
 
@@ -52,74 +55,114 @@ class Outcome:
     finished: RunFinished | None = None
     changed: bool = False
     """Whether the state to save differs from the state that was restored."""
+    notes: tuple[str, ...] = ()
+    """Lines about private crashes and about problems with the corpus remote."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Ran:
+    """The exit code, last line of output and event log of `fuzz run` or `fuzz gate`."""
+
+    code: int
+    last: str
+    journal: pathlib.Path | None
+    notes: tuple[str, ...] = ()
 
 
 def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
     """Restore the state, fuzz or run the gate, save the state, and write the reports."""
+    privacy = Privacy(asked, environment)
     home = open_home(asked.home)
     # Files that suites create are uploaded with the reports.
     os.environ.setdefault(FILES, str(asked.shown / "files"))
     before = _digest(asked.kept)
-    corpus = _restore(asked, environment)
+    saved = SavedCorpus(asked)
+    corpus = _restore(asked, environment, privacy, saved)
+    if signals.received():  # saving a partly restored state would lose the rest
+        return Outcome(signals.INTERRUPTED, corpus, "the job was cancelled before the run started")
     earlier = set(journals(home))
-    code, text, finished = _run(asked, home, earlier)
-    if finished is not None and finished.fixed_crashes:
-        # A single passing replay only suggests a fix. Closing an issue takes several replays.
-        follow("triage", "verify", *finished.fixed_crashes, "--home", str(home.root))
-    save_code = keep(asked, home) if asked.mode == "hunt" else 0
+    if privacy.is_public:
+        ran = _run_in_public(asked, environment, privacy, earlier)
+    else:
+        ran = _run(asked, earlier, "--junit", str(asked.shown / "junit.xml"))
+    collected, finished = _read_events(ran.journal)
+    text = "\n".join(summary(collected, finished)) if finished else ran.last
+    is_hunt = asked.mode == "hunt"
+    save_code = keep(asked, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
     _export(asked, home, earlier)
-    code = code or save_code
+    code = ran.code or save_code
     if code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
-    return Outcome(code, corpus, text, finished, _digest(asked.kept) != before)
+    notes = (*ran.notes, *saved.notes)
+    sys.stderr.write("".join(f"{line}\n" for line in notes))
+    return Outcome(code, corpus, text, finished, is_hunt and _digest(asked.kept) != before, notes)
 
 
-def _restore(asked: Asked, environment: Mapping[str, str]) -> str:
+def _restore(
+    asked: Asked, environment: Mapping[str, str], privacy: Privacy, saved: SavedCorpus
+) -> str:
     """Restore the corpus and the crashes, and return the value for `Outcome.corpus`."""
+    if privacy.is_public:
+        privacy.screen_saved(asked.kept)
+    else:
+        # The file would claim that the state has been screened, should the repository go public.
+        (asked.kept / FOLDER / SEEN).unlink(missing_ok=True)
     if (asked.kept / "crashes").is_dir():
         follow("triage", "import", str(asked.kept), "--home", str(asked.home))
-    if asked.corpus == "none":
-        return "none"
-    expected = asked.kept.is_dir() or bool(environment.get(EARLIER))
-    pulled = pull(Home(asked.home), [open_place(_remote(asked))], _print_pulled)
-    if pulled.whole:
-        return "restored"
-    if pulled.found or pulled.problems:
-        return "shrunk"
-    return "lost" if expected else "new"
+    return saved.restore(
+        expected=asked.kept.is_dir() or bool(environment.get(EARLIER)),
+        is_pull_request=environment.get("GITHUB_EVENT_NAME") in PULL_REQUESTS,
+    )
 
 
-def _print_pulled(pulled: Pulled) -> None:
-    """Print how many inputs were restored from a corpus remote, and any problems with the
-    remote."""
-    for line in (f"{pulled.place}: restored {pulled.restored:,} inputs", *pulled.problems):
-        sys.stderr.write(f"{line}\n")
-
-
-def _run(asked: Asked, home: Home, earlier: set[str]) -> tuple[int, str, RunFinished | None]:
-    """Run `fuzz run` or `fuzz gate`, and return its exit code, summary and final event.
+def _run(
+    asked: Asked, earlier: set[str], *options: str, show: Callable[[str], object] | None = None
+) -> _Ran:
+    """Run `fuzz run` or `fuzz gate`, and verify the crashes that it found to be fixed.
 
     `earlier` holds the names of restored runs, whose event logs are ignored.
     """
-    junit = ("--junit", str(asked.shown / "junit.xml"), "--home", str(home.root))
+    words = (*asked.select, *options, "--home", str(asked.home))
     if asked.mode == "gate":
-        code, last = follow("fuzz", "gate", *asked.select, *junit)
-        home = Home(home.root / "gate")
+        code, last = follow("fuzz", "gate", *words, show=show)
     else:
         budget = () if asked.minutes is None else ("--minutes", f"{asked.minutes:g}")
-        code, last = follow("fuzz", "run", *asked.select, *budget, "--yes", *junit)
-    found = {name: path for name, path in journals(home).items() if name not in earlier}
-    if not found:
-        return code, last, None
-    collected, finished = _read_events(found[max(found)])
-    return code, "\n".join(summary(collected, finished)) if finished else last, finished
+        code, last = follow("fuzz", "run", *words, *budget, "--yes", show=show)
+    found = {name: path for name, path in journals(_run_home(asked)).items() if name not in earlier}
+    journal = found[max(found)] if found else None
+    if not signals.received() and (end := _read_events(journal)[1]) and end.fixed_crashes:
+        # A single passing replay only suggests a fix. Closing an issue takes several replays.
+        follow("triage", "verify", *end.fixed_crashes, "--home", str(asked.home), show=show)
+    return _Ran(code if code >= 0 else 128 - code, last, journal)
 
 
-def _read_events(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
+def _run_in_public(
+    asked: Asked, environment: Mapping[str, str], privacy: Privacy, earlier: set[str]
+) -> _Ran:
+    """Run like `_run`, and leave no trace of private crashes in the log or the state directory."""
+    home, output = Home(asked.home), PublicOutput(asked)
+    restored = public_corpus.inputs(home)
+    if asked.mode == "gate":  # a crash of the base must not fail an unrelated pull request
+        withheld.write(home, seen(asked.kept))
+    os.environ[NO_DATABASE] = "1"
+    ran = _run(asked, earlier, "--json", show=output.receive)
+    log = privacy.screen_run(_run_home(asked), ran.journal, "".join(output.held))
+    public_corpus.remove_new(home, log.affected, restored)
+    public_corpus.remove_failing(home, privacy.crashes)
+    output.finish(log)
+    last = f"its last message is {WITHHELD}" if log.affected else ran.last
+    return _Ran(ran.code, last, ran.journal, tuple(advice(asked, log, environment)))
+
+
+def _run_home(asked: Asked) -> Home:
+    """Return the state directory that the run writes to. A gate has one of its own."""
+    return Home(asked.home / "gate" if asked.mode == "gate" else asked.home)
+
+
+def _read_events(journal: pathlib.Path | None) -> tuple[Heard, RunFinished | None]:
     """Read an event log, and return the data for the run's summary and its final event."""
     collected, finished = Heard(), None
-    for line in journal.read_text(encoding="utf-8").splitlines():
-        entry = from_json(line)
+    for entry in public_events.read(journal) if journal else ():
         collected.note(entry.job or "", entry.event)
         if isinstance(entry.event, RunFinished):
             finished = entry.event
@@ -127,19 +170,15 @@ def _read_events(journal: pathlib.Path) -> tuple[Heard, RunFinished | None]:
     return collected, finished
 
 
-def keep(asked: Asked, home: Home) -> int:
+def keep(asked: Asked, home: Home, saved: SavedCorpus | None = None, *, prune: bool = False) -> int:
     """Save the corpus, the crashes and the event logs for the next run.
 
     Return an exit code, which is not 0 if the corpus could not be pushed.
     """
-    code = 0
-    if asked.corpus != "none":
-        asked.kept.mkdir(parents=True, exist_ok=True)
-        code, _ = follow("fuzz", "corpus", "push", _remote(asked), "--home", str(home.root))
     shutil.rmtree(asked.kept / "crashes", ignore_errors=True)
     shutil.copytree(home.crashes, asked.kept / "crashes", ignore=_with_secrets)
     history.keep(asked, home)
-    return code
+    return (saved or SavedCorpus(asked)).save(prune=prune)
 
 
 def _with_secrets(folder: str, names: list[str]) -> list[str]:
@@ -156,14 +195,11 @@ def _with_secrets(folder: str, names: list[str]) -> list[str]:
     return [name for name in names if has_secret(pathlib.Path(folder, name))]
 
 
-def _remote(asked: Asked) -> str:
-    return str(asked.kept / "corpus") if asked.corpus in MANAGED_BY_ACTION else asked.corpus
-
-
 def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
-    """Write the reports to upload: the HTML pages, the crash exports and this run's event log."""
-    if asked.mode == "hunt":
-        history.write_pages(asked, home)
+    """Write the reports to upload: the HTML pages, the crash exports and this run's event log.
+
+    A cancelled job has time only for the event log.
+    """
     for name, journal in journals(home).items():
         if name in earlier:
             continue
@@ -173,6 +209,10 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
     # These logs hold the output of the apps that a suite started.
     for log in (asked.shown / "files").rglob("log.txt"):
         scrub(log)
+    if signals.received():
+        return
+    if asked.mode == "hunt":
+        history.write_pages(asked, home)
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
         path = str(asked.shown / name)
         follow("triage", "export", "--format", form, "--output", path, "--home", str(home.root))

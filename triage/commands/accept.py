@@ -17,6 +17,7 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.decisions import decide, without
+from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import safe
 
 
@@ -28,6 +29,11 @@ from fuzzfarm.triage.text import safe
 @click.option(
     "--upstream", default="", metavar="URL", help="Record the URL of the upstream bug report."
 )
+@click.option(
+    "--private",
+    is_flag=True,
+    help="Store only the crash ID and the reason, without the crash's title and input.",
+)
 @click.option("--undo", is_flag=True, help="Withdraw the acceptance.")
 @click.option(
     "--home",
@@ -35,7 +41,12 @@ from fuzzfarm.triage.text import safe
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 def command(
-    crash_id: str, reason: str | None, upstream: str, undo: bool, home: pathlib.Path | None
+    crash_id: str,
+    reason: str | None,
+    upstream: str,
+    private: bool,
+    undo: bool,
+    home: pathlib.Path | None,
 ) -> None:
     """Mark a crash as known and tolerated.
 
@@ -46,14 +57,16 @@ def command(
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)
-    found = target_of(crash, discover())
+    registry = discover()
+    found = target_of(crash, registry)
     if undo:
         path, _ = decide(store, found, lambda decided: without(decided, crash, "accepted"))
         click.echo(f"{crash.id}  no longer accepted; updated {safe(str(path))}")
         return
     if not (reason or "").strip():
         raise FarmError(f"a reason is required: triage accept {crash.id} --reason 'TEXT'")
-    accepted = Accepted(crash.id, crash.package, crash.title, str(reason).strip(), upstream)
+    title = "private crash" if private else crash.title
+    accepted = Accepted(crash.id, crash.package, title, str(reason).strip(), upstream)
 
     def accept(decided: Rulings) -> Rulings:
         names = {crash.id, *crash.aliases}
@@ -67,6 +80,14 @@ def command(
             f"{crash.id}  the input contains a secret, so it is not stored in the repository",
             err=True,
         )
+    elif private:
+        regressions.remove(found, check, crash.id)
     else:
         regressions.keep(found, check, crash.id, crash.data)
+        if why := sensitive.reason(crash, registry):
+            click.echo(
+                f"{crash.id}  may be a security bug ({safe(why)}); before you commit to a public "
+                "repository, repeat the command with --private to remove its title and input",
+                err=True,
+            )
     click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")

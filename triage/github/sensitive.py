@@ -40,10 +40,11 @@ A check can also declare itself with `Fuzz.sensitive`.
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
 
 
-def reason(crash: Crash, registry: Registry) -> str:
+def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> str:
     """Return the reason why the crash must not be published, or an empty string if it may be.
 
     A crash of an unknown target or check is kept private, because the check may be sensitive.
+    `trust_unknown` lifts that rule, for a crash that has been classified before.
     """
     if crash.example.has_secret:
         return "its input contains a secret"
@@ -58,10 +59,11 @@ def reason(crash: Crash, registry: Registry) -> str:
         return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
     if target is None:
-        return f"target {crash.target!r} was not found, so the crash may be sensitive"
+        unknown = f"target {crash.target!r} was not found, so the crash may be sensitive"
+        return "" if trust_unknown else unknown
     for check in crash.checks:
         known = target.target.checks.get(check)
-        if known is None:
+        if known is None and not trust_unknown:
             return f"check {crash.target}:{check} was not found, so the crash may be sensitive"
         if getattr(known, "sensitive", False):
             return f"check {crash.target}:{check} is declared sensitive"

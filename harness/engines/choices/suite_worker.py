@@ -30,7 +30,7 @@ from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Broke, Coverage, Over, Progress
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
 from fuzzfarm.harness.workers.corpus_backlog import Item
@@ -310,7 +310,7 @@ def _saving(state: Any) -> Callable[[bytes], None]:
     """
     key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
     key = function_digest(state.test) if key is None else key
-    database = state.settings.database
+    database = None if os.environ.get(NO_DATABASE) else state.settings.database
 
     def save(choices: bytes) -> None:
         if database is not None:

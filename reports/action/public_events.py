@@ -1,0 +1,110 @@
+"""Derives the event log that a public repository may show from the complete one.
+
+Each kind of event must be listed here to be shown with free text, so a new kind cannot leak a
+private crash by default.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import pathlib
+from collections.abc import Callable, Collection, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.runs import events
+from fuzzfarm.harness.runs.events import Event, Said
+
+TITLE: Final = "private crash"
+WITHHELD: Final = "withheld, because it may describe a private crash"
+LIVE: Final = (
+    *(events.RunStarted, events.Compared, events.TargetChosen),
+    *(events.JobStarted, events.JobReady, events.Progress),
+)
+"""The events that do not depend on any single input, and so may be shown during the run."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PublicLog:
+    """The events of a run that may be published."""
+
+    entries: tuple[Said, ...]
+    private: dict[str, str]
+    """The job that found each private crash, by crash ID."""
+    affected: frozenset[str]
+    """The checks, as `TARGET:CHECK`, whose messages and new inputs must not be published."""
+
+    def text(self) -> bytes:
+        """Return the content of the event log file."""
+        return "".join(f"{events.to_json(entry)}\n" for entry in self.entries).encode()
+
+
+def read(path: pathlib.Path) -> list[Said]:
+    """Return the events in a log, without the lines that cannot be parsed."""
+    entries = []
+    for line in path.read_text(encoding="utf-8", errors="replace").split("\n"):
+        with contextlib.suppress(ValueError):
+            entries.append(events.from_json(line))
+    return entries
+
+
+def check_of(job: str) -> str:
+    """Return the `TARGET:CHECK` of a job's name or a selection."""
+    return job.partition("@")[0]
+
+
+def screen(entries: Sequence[Said], public: Collection[str]) -> PublicLog:
+    """Return the log with only the ID and state of each crash whose ID is not in `public`."""
+    private = {
+        entry.event.crash: entry.job or ""
+        for entry in entries
+        if isinstance(entry.event, events.CrashFound) and entry.event.crash not in public
+    }
+    # A run that was killed has not classified its last failures.
+    is_finished = any(isinstance(entry.event, events.RunFinished) for entry in entries)
+    affected = frozenset(
+        check_of(entry.job or "")
+        for entry in entries
+        if not is_finished
+        or (isinstance(entry.event, events.CrashFound) and entry.event.crash in private)
+    )
+
+    def is_affected(job: str | None) -> bool:
+        return check_of(job) in affected if job else bool(affected)
+
+    return PublicLog(tuple(_screened(entries, public, is_affected)), private, affected)
+
+
+def _screened(
+    entries: Sequence[Said], public: Collection[str], is_affected: Callable[[str | None], bool]
+) -> Iterator[Said]:
+    for entry in entries:
+        event: Event | None = entry.event
+        if isinstance(event, events.CrashFound) and event.crash not in public:
+            event = event._replace(kind=events.PRIVATE, title=TITLE, size_bytes=0)
+        elif isinstance(event, events.CrashTold) and event.crash not in public:
+            event = None
+        elif is_affected(entry.job):
+            event = _without_text(entry.event)
+        if event is not None:
+            yield entry._replace(event=event)
+
+
+def _without_text(event: Event) -> Event | None:
+    """Return an event without any text that an input may have shaped, or None to drop it."""
+    match event:
+        case events.CrashFound() | events.RunFinished():
+            return event
+        case events.CrashTold():
+            return event._replace(behind=())
+        case events.SuiteTestFinished(failures=failures, note=note):
+            numbered = tuple(f"failure {at}" for at in range(1, len(failures) + 1))
+            return event._replace(failures=numbered, note=note and f"its note is {WITHHELD}")
+        case events.JobFinished():
+            return event._replace(note="")
+        case events.JobRefused():
+            return event._replace(message=f"the reason is {WITHHELD}")
+        case events.JobNotTested():
+            return event._replace(cause=f"the reason is {WITHHELD}", fix="")
+        case _:
+            return event if isinstance(event, LIVE) else None

@@ -1,0 +1,81 @@
+"""The log, the JUnit report and the summary of a run in a public repository."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+import sys
+from collections.abc import Iterator, Mapping
+
+from fuzzfarm.harness.gate.console import GateConsole
+from fuzzfarm.harness.runs.console import Console
+from fuzzfarm.harness.runs.events import CrashFound, RunStarted, from_json
+from fuzzfarm.harness.runs.junit import Junit
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.privacy import ARCHIVE, FOLDER
+from fuzzfarm.reports.action.public_events import LIVE, PublicLog
+
+
+class PublicOutput:
+    """A console that shows progress at once, and all else when the private crashes are known."""
+
+    def __init__(self, asked: Asked) -> None:
+        self._asked = asked
+        self._console = GateConsole() if asked.mode == "gate" else Console()
+        self._is_running = False
+        self.held: list[str] = []
+        """The lines other than events that were printed after the run had started."""
+
+    def receive(self, line: str) -> None:
+        """Handle one line of the output of `fuzz run --json` or `fuzz gate --json`."""
+        try:
+            entry = from_json(line)
+        except ValueError:
+            (self.held.append if self._is_running else sys.stderr.write)(line)
+            return
+        self._is_running = True
+        if isinstance(entry.event, LIVE):
+            self._console.hear(entry)
+
+    def finish(self, log: PublicLog) -> None:
+        """Print the remaining events, and write the JUnit report."""
+        junit = Junit(self._asked.shown / "junit.xml")
+        for entry in log.entries:
+            junit.hear(entry)
+            if not isinstance(entry.event, LIVE):
+                with contextlib.suppress(OSError):  # a closed log must not lose the results
+                    self._console.hear(entry)
+        if not log.affected:
+            sys.stderr.write("".join(self.held))
+
+
+def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iterator[str]:
+    """Yield the lines that explain how the owner gets the private crashes of a run."""
+    found = {it.event.crash: it.event for it in log.entries if isinstance(it.event, CrashFound)}
+    missing = False
+    for crash, job in log.private.items():
+        archive = f"{FOLDER}/{crash}{ARCHIVE}"
+        accepted = ", accepted" if found[crash].accepted else ""
+        yield f"{crash} in {job} is private{accepted}: it may be a security bug."
+        if (asked.kept / archive).exists():
+            yield f"  Download the artifact fuzzfarm-{asked.name}, and run:"
+            yield f"  age -d -i KEY-FILE -o {crash}.tar kept/{archive}"
+            yield f"  triage import {crash}.tar"
+        else:
+            missing = True
+    if missing:
+        commit = environment.get("GITHUB_SHA") or "the same commit"
+        yield f"The details were not saved. To repeat the run, check out {commit} and run:"
+        if (asked.kept / "corpus").is_dir():
+            yield f"  fuzz corpus pull kept/corpus  # from the artifact fuzzfarm-{asked.name}"
+        yield f"  {shlex.join(_command(asked, log))}"
+        if not environment.get("FUZZFARM_PUBLIC_KEY", "").strip():
+            yield "Set the input public-key to get private crashes in encrypted form."
+
+
+def _command(asked: Asked, log: PublicLog) -> list[str]:
+    if asked.mode == "gate":
+        return ["fuzz", "gate", *asked.select]
+    budget = () if asked.minutes is None else ("--minutes", f"{asked.minutes:g}")
+    seeds = (it.event.seed for it in log.entries if isinstance(it.event, RunStarted))
+    return ["fuzz", "run", *asked.select, *budget, "--seed", str(next(seeds, 0))]

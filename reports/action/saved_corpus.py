@@ -1,0 +1,110 @@
+"""Restores the corpus before a run of the action, and saves it afterwards."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from typing import Final
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.archive import local_corpus
+from fuzzfarm.harness.archive.errors import NoCredentialsError
+from fuzzfarm.harness.archive.pack import packed
+from fuzzfarm.harness.archive.pull import Pulled, pull
+from fuzzfarm.harness.archive.push import Input, Push
+from fuzzfarm.harness.archive.remote import Folder, Place, open_place
+from fuzzfarm.harness.archive.remote_contents import Holdings
+from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.public_corpus import inputs
+from fuzzfarm.reports.command import follow
+
+MANAGED_BY_ACTION: Final = ("cache", "artifact")
+"""Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
+
+
+class SavedCorpus:
+    """The corpus of one job.
+
+    With a remote of the user's, `kept/corpus` holds only the inputs that still await their upload.
+    """
+
+    def __init__(self, asked: Asked) -> None:
+        self._asked = asked
+        self._home = Home(asked.home)
+        self._kept = asked.kept / "corpus"
+        self._in_remote: set[Input] = set()
+        self._is_usable = asked.corpus != "none"
+        self.notes: list[str] = []
+        """Lines for the summary about problems with the remote."""
+
+    def restore(self, *, expected: bool, is_pull_request: bool) -> str:
+        """Restore the corpus, and return the value of the output `corpus`.
+
+        `expected` means that there was an earlier run.
+        """
+        if not self._is_usable:
+            return "none"
+        if self._asked.corpus in MANAGED_BY_ACTION:
+            pulled = self._pull(Folder(self._kept))
+        else:
+            try:
+                pulled = self._pull(open_place(self._asked.corpus))
+            except NoCredentialsError:
+                if not is_pull_request:
+                    raise
+                self._is_usable = False
+                self.notes.append(
+                    f"This pull request has no credentials for {self._asked.corpus}, so it "
+                    "started from the seeds."
+                )
+                return "none"
+            self._in_remote = inputs(self._home)
+            if self._kept.is_dir():
+                self._pull(Folder(self._kept))
+        if pulled.whole:
+            return "restored"
+        if pulled.found:
+            return "shrunk"
+        return "lost" if expected or pulled.problems else "new"
+
+    def save(self, *, prune: bool = False) -> int:
+        """Save the corpus, and return an exit code, which is not 0 if the remote rejected it.
+
+        With `prune`, inputs that were removed locally are also removed from the saved corpus.
+        """
+        if not self._is_usable:
+            return 0
+        if self._asked.corpus in MANAGED_BY_ACTION:
+            Push(self._home, Folder(self._kept), prune=prune).run()
+            return 0
+        code, error = signals.INTERRUPTED, "the run was cancelled"
+        if not signals.received():  # a cancelled job has no time for the network
+            options = ("--home", str(self._home.root), *["--prune"] * prune)
+            code, error = follow("fuzz", "corpus", "push", self._asked.corpus, *options)
+        shutil.rmtree(self._kept, ignore_errors=True)
+        if code:
+            self.notes.append(
+                f"The corpus was not uploaded ({error or 'the upload was interrupted'}). New "
+                f"inputs saved in the cache for the next run to upload: {self._keep_new():,}."
+            )
+        return code
+
+    def _pull(self, place: Place) -> Pulled:
+        pulled = pull(self._home, [place], lambda _: None)
+        sys.stderr.write(f"{pulled.place}: restored {pulled.restored:,} inputs\n")
+        self.notes += pulled.problems
+        return pulled
+
+    def _keep_new(self) -> int:
+        """Write the inputs that the remote lacks to `kept/corpus`, and return their number."""
+        new = inputs(self._home) - self._in_remote
+        items = (
+            item
+            for key in local_corpus.keys(self._home)
+            for item in local_corpus.items(self._home, key, [it for of, it in new if of == key])
+        )
+        held = Holdings(Folder(self._kept))
+        for pack, index in packed(items):
+            held.add(pack, index)
+        return len(new)

@@ -1,0 +1,275 @@
+"""The action of a public repository publishes nothing about a private crash but its ID."""
+
+from __future__ import annotations
+
+import hashlib
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pyrage
+import pytest
+
+from fuzzfarm.harness.archive.push import Push
+from fuzzfarm.harness.archive.remote import Folder
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.runs import events
+from fuzzfarm.reports.action import public_events
+from fuzzfarm.reports.action.encryption import PublicKeys
+from fuzzfarm.reports.command import CODE
+from fuzzfarm.reports.tests.action_steps import Step, files, leaks, start, write_project
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage.tests.github_server import TOKEN, serving
+
+SEGV_INPUT, SEGV_FUNCTION = "Kq7segvInputZ4w", "unpack_vx93hd"
+LEAK_INPUT, LEAK_FUNCTION = "Jm2leakInputY8r", "resolve_tb51nc"
+MARKERS = (SEGV_INPUT, SEGV_FUNCTION, LEAK_INPUT, LEAK_FUNCTION)
+IMAGES = f"""import ctypes
+
+
+def {SEGV_FUNCTION}(data):
+    if b"{SEGV_INPUT}" in data:
+        ctypes.string_at(0)
+
+
+def {LEAK_FUNCTION}(data):
+    if b"{LEAK_INPUT}" in data:
+        raise LookupError(data)
+
+
+def decode(data):
+    if len(data) % 2:
+        data += b" "
+    {SEGV_FUNCTION}(data)
+
+
+def serve(data):
+    if len(data) % 2:
+        data += b" "
+    {LEAK_FUNCTION}(data)
+
+
+def measure(data):
+    if data == b"ordinary":
+        raise ValueError("an ordinary bug")
+"""
+TARGET = '''"""Images."""
+
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+
+TARGET = Target(
+    subjects={"own": Subject("fuzz_targets.image:own", "ours", instrument=("images",))},
+    checks={
+        "decode": Fuzz("fuzz_targets.image:decode", "any input is decoded"),
+        "serve": Fuzz("fuzz_targets.image:serve", "only images are served", sensitive=True),
+        "measure": Fuzz("fuzz_targets.image:measure", "any input is measured"),
+    },
+)
+
+
+def own():
+    import images
+
+    return images
+
+
+def decode(data, images):
+    images.decode(data)
+
+
+def serve(data, images):
+    images.serve(data)
+
+
+def measure(data, images):
+    images.measure(data)
+'''
+SOURCES = {
+    "images.py": IMAGES,
+    "fuzz_targets/image/__init__.py": TARGET,
+    "fuzz_targets/image/corpus/seeds/a": "ordinary",
+    "fuzz_targets/image/corpus/seeds/b": SEGV_INPUT,
+    "fuzz_targets/image/corpus/seeds/c": LEAK_INPUT,
+}
+SELECT = "image --executions 150"
+IDENTITY = pyrage.x25519.Identity.generate()
+KEY = str(IDENTITY.to_public())
+
+
+def command(project: pathlib.Path, package: str, *words: object) -> subprocess.CompletedProcess:
+    argv = [sys.executable, "-c", CODE.format(package), *map(str, words)]
+    return subprocess.run(argv, cwd=project, capture_output=True, text=True, check=False)
+
+
+def private_ids(step: Step) -> dict[str, str]:
+    """Return the ID of each private crash in the summary, by the name of its check."""
+    found = re.findall(r"(crash-\w+) in image:(\w+)@own is private", step.summary)
+    return {check: crash for crash, check in found}
+
+
+def imported(step: Step, crash: str, project: pathlib.Path, home: pathlib.Path) -> None:
+    """Decrypt a crash and import it, as the owner would."""
+    archive = home.with_name(f"{crash}.tar")
+    encrypted = (step.kept / "private" / f"{crash}.tar.age").read_bytes()
+    archive.write_bytes(pyrage.decrypt(encrypted, [IDENTITY]))
+    done = command(project, "triage", "import", archive, "--home", home)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    return write_project(tmp_path_factory.mktemp("images"), SOURCES)
+
+
+@pytest.fixture(scope="module")
+def night(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Step:
+    """A first nightly run with a key, in a repository of unknown visibility."""
+    return start(project, tmp_path_factory.mktemp("night"), select=SELECT, public_key=KEY).wait()
+
+
+@pytest.fixture(scope="module")
+def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Step:
+    """A run in a private repository, whose cache is like that of an older version."""
+    folder = tmp_path_factory.mktemp("readable")
+    step = start(project, folder, select=SELECT, repository_private="true").wait()
+    home = Home(step.farm / "home")
+    for check, text in (("decode", SEGV_INPUT), ("serve", f"({LEAK_INPUT})")):
+        name = hashlib.sha256(text.encode()).hexdigest()
+        (home.corpus("image", check) / name).write_text(text, encoding="utf-8")
+    Push(home, Folder(step.kept / "corpus"), prune=False).run()
+    return step
+
+
+def test_nothing_that_leaves_the_machine_discloses_a_private_crash(night) -> None:
+    assert leaks(night.published(), *MARKERS) == set()
+    assert (night.outputs["code"], night.outputs["new-crashes"]) == ("1", "3")
+    assert private_ids(night).keys() == {"decode", "serve"}
+    reports = night.farm / "reports"
+    shown = {pathlib.Path(name).name for name in leaks(night.published(), "an ordinary bug")}
+    assert {"log", "summary", "junit.xml", "crashes.sarif", "index.html"} <= shown
+    assert (reports / "junit.xml").read_text(encoding="utf-8").count("<failure") == 3
+    assert leaks(files(pathlib.Path(night.outputs["home"])), *MARKERS) == set()
+
+
+def test_a_private_repository_shows_every_crash(readable) -> None:
+    """This also proves that the search finds the markers, even in packs and in the HTML page."""
+    for marker in MARKERS:
+        found = {pathlib.Path(name).name for name in leaks(readable.published(), marker)}
+        assert {"summary", "index.html", "events.jsonl"} <= found, marker
+    assert any(name.endswith(".pack") for name in leaks(readable.published(), SEGV_INPUT))
+    assert not (readable.kept / "private").exists()
+
+
+def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> None:
+    for check, function in (("decode", SEGV_FUNCTION), ("serve", LEAK_FUNCTION)):
+        crash = private_ids(night)[check]
+        imported(night, crash, project, tmp_path / "home")
+        done = command(project, "harness", "replay", crash, "--home", tmp_path / "home")
+        assert done.returncode == 1, done.stderr
+        assert function in done.stdout
+        assert "matches the stored crash" in done.stdout
+    log = (night.farm / "reports" / "private" / "run.log.age").read_bytes()
+    assert LEAK_FUNCTION.encode() in pyrage.decrypt(log, [IDENTITY])
+
+
+def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) -> None:
+    project, ids = write_project(tmp_path / "project", SOURCES), private_ids(night)
+    imported(night, ids["serve"], project, tmp_path / "home")
+    accept = ("accept", ids["serve"], "--reason", "known", "--home", tmp_path / "home")
+    assert "--private" in command(project, "triage", *accept).stderr
+    assert command(project, "triage", *accept, "--private").returncode == 0
+    corpus = project / "fuzz_targets/image/corpus"
+    assert leaks(files(corpus), LEAK_INPUT, LEAK_FUNCTION) == {str(corpus / "seeds" / "c")}
+    later = start(project, tmp_path / "later", night, select=SELECT, public_key=KEY).wait()
+    assert (later.outputs["code"], later.outputs["new-crashes"]) == ("1", "1")
+    assert f"{ids['decode']} new" in later.summary
+    assert f"{ids['serve']} accepted" in later.summary
+    assert leaks(later.published(), *MARKERS) == set()
+
+
+def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
+    readable, project, tmp_path
+) -> None:
+    later = start(project, tmp_path, readable, select=SELECT, repository_private="false").wait()
+    assert leaks(later.published(), *MARKERS) == set()
+    assert (later.outputs["corpus"], later.outputs["new-crashes"]) == ("restored", "2")
+    seed = re.search(r"seed (\d+)", later.log)[1]
+    assert f"fuzz run {SELECT} --seed {seed}" in later.summary
+    assert not list(later.farm.rglob("*.age"))
+
+
+@pytest.mark.parametrize(("is_known", "code"), [(False, "1"), (True, "0")])
+def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
+    night, project, tmp_path, is_known, code
+) -> None:
+    gate = start(
+        project,
+        tmp_path,
+        night if is_known else None,
+        select="image:serve --executions 50",
+        public_key=KEY,
+        GITHUB_EVENT_NAME="pull_request",
+    ).wait()
+    assert (gate.outputs["code"], gate.outputs["changed"]) == (code, "false"), gate.log
+    assert leaks(gate.published(), *MARKERS) == set()
+    assert (gate.kept / "private" / f"{private_ids(night)['serve']}.tar.age").exists()
+
+
+@pytest.mark.parametrize("mode", ["merge", "publish"])
+def test_later_jobs_clean_what_another_job_left_readable(readable, project, tmp_path, mode) -> None:
+    for name in ("kept", "reports"):
+        arrived = tmp_path / "fuzzfarm" / "arrived" / "fuzzfarm-image"
+        shutil.copytree(readable.farm / name, arrived / name)
+    with serving(repo="me/images", apps=frozenset({"farm-bot"})) as server:
+        github = {"GITHUB_API_URL": server.url, "GITHUB_REPOSITORY": server.repo}
+        step = start(project, tmp_path, mode=mode, GITHUB_TOKEN=TOKEN, **github).wait()
+        sent = {"github": repr((server.issues, server.alerts)).encode()}
+    assert leaks(step.published() | sent, *MARKERS) == set()
+    assert leaks(sent if mode == "publish" else step.published(), "an ordinary bug")
+
+
+def test_a_malformed_key_is_one_line_before_the_run(project, tmp_path) -> None:
+    step = start(project, tmp_path, select=SELECT, public_key=KEY[:-1]).wait()
+    assert step.outputs == {"code": "2"}
+    (line,) = step.log.splitlines()
+    assert line.startswith("::error::line 1 of the public-key input is not an age public key")
+
+
+def test_a_private_key_is_rejected_and_not_repeated() -> None:
+    with pytest.raises(FarmError, match="contains a private key") as raised:
+        PublicKeys(f"# public key: {KEY}\n{IDENTITY}")
+    assert str(IDENTITY) not in str(raised.value)
+
+
+def test_each_of_several_keys_decrypts(tmp_path) -> None:
+    other = pyrage.x25519.Identity.generate()
+    PublicKeys(f"{KEY}\n# a second maintainer\n {other.to_public()}\n").write(tmp_path / "x", b"y")
+    for identity in (IDENTITY, other):
+        assert pyrage.decrypt((tmp_path / "x").read_bytes(), [identity]) == b"y"
+
+
+@pytest.mark.parametrize("state", ["flaky", "unconfirmed", "killed"])
+def test_no_message_of_an_affected_check_is_published(state) -> None:
+    text, crash = "Marker", "crash-0123456789ab"
+    said = [
+        events.Noticed(text),
+        events.WorkerDied(1, "SIGSEGV", text),
+        events.AttemptBlocked("write", text, "write", text, 6, text),
+        events.LeftOut("function", (text,), text),
+        events.JobRefused(text, 2),
+        events.JobNotTested("unconfirmed", text, text),
+        events.SuiteTestFinished("test_a", 1, 1.0, 1, (text,), text),
+        events.JobFinished(1, 1, 1, 1, 1, 1.0, 1.0, 0.0, None, 0, 0, note=text),
+    ]
+    if state != "killed":
+        said += [
+            events.CrashFound(crash, True, state, "", "death", text, 6, "fuzz replay"),
+            events.CrashTold(crash, text, text, text, text, (text,), 6, "fuzz replay"),
+            events.RunFinished("budget", 0, (), (), (crash,), 1.0),
+        ]
+    entries = [events.Said("run", 0.0, "image:decode@own#2", event) for event in said]
+    log = public_events.screen(entries, public=())
+    assert text.encode() not in log.text()
+    assert log.affected == {"image:decode"}
