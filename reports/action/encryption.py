@@ -49,7 +49,7 @@ class PublicKeys:
 
 
 def _parse(line: str, number: int) -> Any:
-    with needed("triage", "the public-key input"):
+    with needed("age", "the public-key input"):
         import pyrage
 
     kind = pyrage.ssh if line.startswith("ssh-") else pyrage.x25519

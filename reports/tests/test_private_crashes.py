@@ -230,6 +230,38 @@ def test_later_jobs_clean_what_another_job_left_readable(readable, project, tmp_
     assert leaks(sent if mode == "publish" else step.published(), "an ordinary bug")
 
 
+TESTS = f"""from hypothesis import given, settings, strategies as st
+from hypothesis.database import DirectoryBasedExampleDatabase
+
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+def {LEAK_FUNCTION}(name):
+    if name:
+        raise Violation("path traversal", name)
+
+
+@settings(database=DirectoryBasedExampleDatabase(".hypothesis/examples"), derandomize=False)
+@given(st.text().map(lambda text: text and "{LEAK_INPUT}"))
+def test_names(name):
+    {LEAK_FUNCTION}(name)
+
+
+@given(st.integers())
+def test_numbers(number):
+    assert number < 5, "an ordinary bug"
+"""
+
+
+def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path) -> None:
+    project = write_project(tmp_path / "project", {"tests/test_names.py": TESTS})
+    step = start(project, tmp_path / "job", select="tests/test_names.py --executions 200").wait()
+    assert step.outputs["new-crashes"] == "2", step.log
+    assert leaks(step.published(), *MARKERS) == set()
+    assert "an ordinary bug" in step.summary
+    assert not files(project / ".hypothesis" / "examples")
+
+
 def test_a_malformed_key_is_one_line_before_the_run(project, tmp_path) -> None:
     step = start(project, tmp_path, select=SELECT, public_key=KEY[:-1]).wait()
     assert step.outputs == {"code": "2"}
