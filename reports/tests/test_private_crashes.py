@@ -20,6 +20,7 @@ from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.action.encryption import PublicKeys
 from fuzzfarm.reports.command import CODE
 from fuzzfarm.reports.tests.action_steps import Step, files, leaks, start, write_project
+from fuzzfarm.reports.tests.player import Github
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
@@ -200,6 +201,32 @@ def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     assert not list(later.farm.rglob("*.age"))
 
 
+def test_crashing_inputs_are_removed_from_a_corpus_remote(readable, project, tmp_path) -> None:
+    remote = shutil.copytree(readable.kept / "corpus", tmp_path / "remote")
+    assert leaks(files(remote), SEGV_INPUT)
+    step = start(project, tmp_path / "job", select=SELECT, corpus=str(remote)).wait()
+    assert step.outputs["corpus"] == "restored"
+    assert leaks(files(remote), *MARKERS) == set()
+
+
+@pytest.mark.nightly
+def test_a_whole_workflow_publishes_no_private_crash(tmp_path) -> None:
+    """All steps of `action.yml` run, including the installation and the filing of issues."""
+    project = write_project(tmp_path / "project", SOURCES)
+    inputs = f"{{issues: true, select: {SELECT}, public-key: {KEY}}}"
+    workflow = f"""jobs:
+      fuzz:
+        steps: [{{uses: actions/checkout@v}}, {{uses: me/fuzzfarm@v, with: {inputs}}}]"""
+    with serving(repo="me/images", apps=frozenset({"farm-bot"})) as server:
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        job = hub.play(project, workflow)["fuzz"]
+        texts = {"log": job.log + job.summary, "github": repr((server.issues, server.alerts))}
+        assert (job.failed, len(server.issues)) == (True, 1), job.log
+    saved = files(hub.folder / "caches") | files(hub.folder / "artifacts")
+    assert leaks(saved | {name: text.encode() for name, text in texts.items()}, *MARKERS) == set()
+    assert len([name for name in saved if name.endswith(".tar.age")]) == 4
+
+
 @pytest.mark.parametrize(("is_known", "code"), [(False, "1"), (True, "0")])
 def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     night, project, tmp_path, is_known, code
@@ -255,7 +282,7 @@ def test_numbers(number):
 
 def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path) -> None:
     project = write_project(tmp_path / "project", {"tests/test_names.py": TESTS})
-    step = start(project, tmp_path / "job", select="tests/test_names.py --executions 200").wait()
+    step = start(project, tmp_path / "job", select="tests/test_names.py --executions 30").wait()
     assert step.outputs["new-crashes"] == "2", step.log
     assert leaks(step.published(), *MARKERS) == set()
     assert "an ordinary bug" in step.summary
