@@ -117,7 +117,7 @@ def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.
     ("place", "key", "said"),
     [
         ("s3://nowhere/x", LOGIN["AWS_SECRET_ACCESS_KEY"], "there is no bucket nowhere"),
-        ("s3://corpora/x", "wrong", "the login is refused"),
+        ("s3://corpora/x", "wrong", "the credentials were rejected"),
     ],
 )
 def test_a_server_that_refuses_is_told_in_one_line(
