@@ -292,7 +292,7 @@ def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_pa
 def test_a_malformed_key_is_one_line_before_the_run(project, tmp_path) -> None:
     step = start(project, tmp_path, select=SELECT, public_key=KEY[:-1]).wait()
     assert step.outputs == {"code": "2"}
-    (line,) = step.log.splitlines()
+    (line,) = (text for text in step.log.splitlines() if "the project runs with" not in text)
     assert line.startswith("::error::line 1 of the public-key input is not an age public key")
 
 
