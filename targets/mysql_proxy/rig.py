@@ -183,7 +183,7 @@ class Rig(Running):
                         break
                     task.cancel()
                     raise Violation(
-                        "mysql_proxy: a client gets no reply, and the servers are idle or stay silent",
+                        "mysql_proxy: a client gets no reply from idle or silent servers",
                         key="mysql_proxy: a client waits, and the servers are idle",
                     )
         return task.result()
