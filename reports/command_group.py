@@ -1,4 +1,4 @@
-"""The `reports` command: pages made of journals and crashes."""
+"""The `reports` command, which builds reports from event logs and stored crashes."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
 from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
@@ -27,28 +28,29 @@ if TYPE_CHECKING:
 @click.group(name="reports", context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="fuzzfarm")
 def reports() -> None:
-    """Make pages of what runs have said and found."""
+    """Build reports about fuzzing runs and the crashes that they found."""
 
 
 @reports.command("build")
 @click.argument("run", required=False)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option(
     "--format",
     "form",
     type=click.Choice(["markdown", "html", "json"]),
     default="markdown",
     show_default=True,
-    help="A page for people, or one JSON object for programs.",
+    help="Write the report in this format.",
 )
 @click.option("--output", type=pathlib.Path, help="Write to this file instead of stdout.")
-@click.option("--public", is_flag=True, help="HTML without what is never filed in public.")
+@click.option("--public", is_flag=True, help="Leave sensitive crashes out of the HTML report.")
 def build(
     run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:
-    """Make the page of RUN (any unique beginning of its name).
+    """Build a report about RUN, which is a run's name or a unique prefix of it.
 
-    Without RUN, Markdown and JSON are of the latest run, and HTML is of the whole home.
+    Without RUN, a Markdown or JSON report covers the latest run, and an HTML report covers all runs
+    in the state directory.
     """
     store = find_home(home or default_root())
     if form == "html":
@@ -57,7 +59,7 @@ def build(
             store, option="" if public else home_option(home), run=name, public=public
         ).whole()
     elif public:
-        raise FarmError(f"--public with --format {form}: only html can leave crashes out")
+        raise FarmError(f"--public does not work with --format {form}: use --format html")
     else:
         text = _of_run(store, read(store, run), form, home_option(home))
     data = text.encode("utf-8", "backslashreplace")
@@ -68,17 +70,27 @@ def build(
         write_atomic(output, data)
     except OSError as error:
         raise FarmError(
-            f"--output {output} cannot be written: {error.strerror}; name a file in a folder "
-            "that exists"
+            f"--output {output} cannot be written: {error.strerror}; choose a file in an "
+            "existing, writable folder"
         ) from error
 
 
 @reports.command("serve")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--port", type=click.IntRange(0, 65535), default=8377, help="Default 8377; 0: any.")
-@click.option("--metrics-port", type=click.IntRange(1, 65535), help="For Prometheus, on loopback.")
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=8377,
+    show_default=True,
+    help="Listen on this port. Use 0 for any free port.",
+)
+@click.option(
+    "--metrics-port",
+    type=click.IntRange(1, 65535),
+    help="Also serve Prometheus metrics on this loopback port.",
+)
 def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
-    """Serve the HTML page on loopback until Ctrl-C; it follows runs as they go on."""
+    """Serve the HTML report on 127.0.0.1 until Ctrl-C. The page updates while runs are active."""
     from fuzzfarm.reports.pages import live
 
     store = find_home(home or default_root())
@@ -87,7 +99,9 @@ def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> Non
     try:
         server = live.Server(port, store, _page(store, option=home_option(home), live=True))
     except OSError as error:
-        raise FarmError(f"--port {port}: {error.strerror}; choose another, or 0") from error
+        raise FarmError(
+            f"cannot listen on --port {port}: {error.strerror}; use another port, or 0 for any"
+        ) from error
     with server:
         click.echo(f"http://127.0.0.1:{server.server_port}/")
         server.serve_forever()
@@ -114,12 +128,12 @@ def _of_run(home: Home, run: Run, form: str, option: str) -> str:
 @reports.command("bench")
 @click.argument("results", type=pathlib.Path)
 def bench(results: pathlib.Path) -> None:
-    """Make the page of a file that `fuzz bench bugs` or `choices` wrote, on stdout."""
+    """Print the results file of `fuzz bench bugs` or `fuzz bench choices` as Markdown."""
     click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 
 def as_json(run: Run, stored: dict[str, Crash]) -> str:
-    """The fold as JSON, with what the store knows of the run's crashes under `stored`."""
+    """Return a run as JSON. The field `stored` holds the stored records of the run's crashes."""
     record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
     record["wall_s"] = run.wall_s
     record["stored"] = {crash: to_json(stored[crash]) for crash in run.crashes if crash in stored}
@@ -127,7 +141,7 @@ def as_json(run: Run, stored: dict[str, Crash]) -> str:
 
 
 def _plain(value: Any) -> Any:
-    """A value of a fold as JSON has it: an object with fields, an event too, is a dictionary."""
+    """Convert a value to JSON types. Dataclasses and events become dictionaries."""
     if dataclasses.is_dataclass(value):
         return {
             field.name: _plain(getattr(value, field.name)) for field in dataclasses.fields(value)

@@ -1,4 +1,4 @@
-"""The end of a night on many machines: what arrived is held against what was planned."""
+"""Mode `merge`: combine the artifacts of a job matrix and compare them with the planned jobs."""
 
 from __future__ import annotations
 
@@ -18,12 +18,15 @@ from fuzzfarm.reports.nightly.results import Result, result
 from fuzzfarm.targets.discovery.registry import discover
 
 ARTIFACT: Final = "fuzzfarm-"
-"""Beginning of the names of artifacts that the jobs leave."""
+"""Prefix of the names of the artifacts that the jobs upload."""
 
 
 def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
-    """Bring together what the jobs of this run kept; returns the exit code and the page of the
-    night. A job that did not report is one that failed."""
+    """Merge the crashes and corpora of this run's jobs. Return the exit code and a Markdown
+    summary.
+
+    A planned job that uploaded no results counts as failed.
+    """
     arrived = {
         folder.name.removeprefix(ARTIFACT): folder for folder in asked.arrived.glob(f"{ARTIFACT}*")
     }
@@ -32,21 +35,23 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     home = open_home(asked.home)
     found = (path for folder in arrived.values() for path in folder.glob("kept/crashes"))
     crashes = [str(path.parent) for path in found]
-    unread = follow("triage", "import", *crashes, "--home", str(home.root))[0] if crashes else 0
+    import_code = (
+        follow("triage", "import", *crashes, "--home", str(home.root))[0] if crashes else 0
+    )
     corpora = [path for folder in arrived.values() for path in folder.glob("kept/corpus")]
     lost = [path for path in corpora if not _pulled(path, home)]
     asked.kept.mkdir(parents=True, exist_ok=True)
-    place = str(asked.kept / "corpus")
-    unkept, _ = follow("fuzz", "corpus", "push", place, "--home", str(home.root))
+    remote = str(asked.kept / "corpus")
+    push_code, _ = follow("fuzz", "corpus", "push", remote, "--home", str(home.root))
     history.write_pages(asked, home)
     links = github.links(environment, ARTIFACT)
-    code = table.exit_code(results) or unread or unkept or (SHRUNK if lost else 0)
+    code = table.exit_code(results) or import_code or push_code or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)
 
 
-def _pulled(place: pathlib.Path, home: Home) -> bool:
-    """Whether the whole corpus of a job came."""
-    return follow("fuzz", "corpus", "pull", str(place), "--home", str(home.root))[0] == 0
+def _pulled(remote: pathlib.Path, home: Home) -> bool:
+    """Pull a job's corpus into the state directory, and return whether it was complete."""
+    return follow("fuzz", "corpus", "pull", str(remote), "--home", str(home.root))[0] == 0
 
 
 def _result(job: Job, arrived: pathlib.Path | None) -> Result:

@@ -1,4 +1,4 @@
-"""What a page is made of, read from a home; a file that has not changed is not read again."""
+"""Reads the data for the HTML report from a state directory, and caches unchanged files."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.journals import journals, thinned
 
 POINTS: Final = 60
-"""Points of the curve of a job, at most."""
+"""Maximum number of progress events in a job's chart."""
 T = TypeVar("T")
 
 
 @dataclasses.dataclass(slots=True)
 class Curve:
-    """The course of one job."""
+    """The progress of one job over time."""
 
     points: list[Progress | JobFinished] = dataclasses.field(default_factory=list)
     finds: set[int] = dataclasses.field(default_factory=set)
@@ -31,39 +31,37 @@ class Curve:
 
 
 class Facts:
-    """The crashes and runs of a home. `problems` has a line for what could not be read."""
+    """The crashes and runs in a state directory. `problems` describes the unreadable files."""
 
     def __init__(self, home: Home) -> None:
         self.home = home
         self.problems: dict[pathlib.Path, list[str]] = {}
-        self._kept: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
+        self._cache: dict[tuple[pathlib.Path, object], tuple[object, Any]] = {}
 
     def crashes(self) -> list[Crash]:
-        """All crashes that can be read."""
+        """Return all readable crashes."""
         found: dict[str, Crash] = {}
-        told = self.problems[self.home.crashes] = []
+        problems = self.problems[self.home.crashes] = []
         try:
-            places = sorted(
-                it for it in self.home.crashes.iterdir() if it.name.startswith("crash-")
-            )
+            paths = sorted(it for it in self.home.crashes.iterdir() if it.name.startswith("crash-"))
         except OSError as error:
-            told.append(f"the folder crashes cannot be read: {error.strerror}")
+            problems.append(f"the crashes folder cannot be read: {error.strerror}")
             return []
-        for place in places:
-            one = self._cached(place, folder.read)
+        for path in paths:
+            one = self._cached(path, folder.read)
             if isinstance(one, Crash):
                 found[one.id] = merge(found[one.id], one) if one.id in found else one
             elif one is not None:
-                told.append(f"{one.id} cannot be read: {one.reason}")
+                problems.append(f"{one.id} cannot be read: {one.reason}")
         return [*found.values()]
 
     def runs(self) -> list[Run]:
-        """Return all runs without their course, the oldest first, with the current crash IDs."""
+        """Return all runs, oldest first, with current crash IDs and without chart data."""
         aliases = Aliases(self.crashes())
         paths = journals(self.home).values()
         found = [aliases.follow(self._cached(path, _brief)) for path in paths]
         found.sort(key=lambda run: (run.first_s or 0.0, run.name))
-        # That a run has no end yet is told beside it.
+        # The table of runs already shows that a run has not finished.
         lines = (
             (run, line) for run in found for line in run.problems if "no RunFinished" not in line
         )
@@ -71,18 +69,18 @@ class Facts:
         return found
 
     def curves(self, run: Run) -> dict[str, Curve]:
-        """Job → its course in a run."""
+        """Return the chart data of each job in a run, by job name."""
         return self._cached(self.home.run(run.name) / "events.jsonl", _curves)
 
     def _cached(self, path: pathlib.Path, read: Callable[[pathlib.Path], T]) -> T:
         now = stamp(path)
-        if now is None or self._kept.get((path, read), (None,))[0] != now:
-            self._kept[path, read] = now, read(path)
-        return cast(T, self._kept[path, read][1])
+        if now is None or self._cache.get((path, read), (None,))[0] != now:
+            self._cache[path, read] = now, read(path)
+        return cast(T, self._cache[path, read][1])
 
 
 def stamp(path: pathlib.Path) -> tuple[int, int] | None:
-    """What changes with a file, or with the names in a folder; None: it is not there."""
+    """Return a path's modification time and size to detect changes, or None if it is missing."""
     try:
         status = path.stat()
     except OSError:
@@ -90,12 +88,12 @@ def stamp(path: pathlib.Path) -> tuple[int, int] | None:
     return status.st_mtime_ns, status.st_size
 
 
-def folded(path: pathlib.Path, points: int, hear: Callable[[Said], object] = id) -> Run:
-    """The run of a journal, with so many points of each job's course."""
+def folded(path: pathlib.Path, points: int, on_event: Callable[[Said], object] = id) -> Run:
+    """Read a run from its event log, with at most `points` progress events per job."""
     try:
-        return fold(path.parent.name, thinned(path, points), hear)
+        return fold(path.parent.name, thinned(path, points), on_event)
     except OSError as error:
-        return Run(path.parent.name, problems=[f"it cannot be read: {error.strerror}"])
+        return Run(path.parent.name, problems=[f"the event log cannot be read: {error.strerror}"])
 
 
 def _brief(path: pathlib.Path) -> Run:
@@ -105,12 +103,12 @@ def _brief(path: pathlib.Path) -> Run:
 def _curves(path: pathlib.Path) -> dict[str, Curve]:
     found = collections.defaultdict[str, Curve](Curve)
 
-    def hear(said: Said) -> None:
-        curve = found[said.job or ""]
-        if isinstance(said.event, Progress | JobFinished):
-            curve.points.append(said.event)
-        elif isinstance(said.event, CrashFound):
+    def on_event(entry: Said) -> None:
+        curve = found[entry.job or ""]
+        if isinstance(entry.event, Progress | JobFinished):
+            curve.points.append(entry.event)
+        elif isinstance(entry.event, CrashFound):
             curve.finds.add(len(curve.points))
 
-    folded(path, POINTS, hear)
+    folded(path, POINTS, on_event)
     return found

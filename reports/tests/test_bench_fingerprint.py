@@ -165,7 +165,7 @@ def test_commits_keep_the_bug(package: planted.Package, commit: str) -> None:
 
 def test_an_edit_must_fit(package: planted.Package) -> None:
     """An edit whose place is missing or ambiguous is refused, not half-applied."""
-    with pytest.raises(ValueError, match="0 places"):
+    with pytest.raises(ValueError, match="0 matches"):
         planted.planted(package.bugs[0], {"tiny.py": "x = 1\n"}.__getitem__)
 
 
@@ -199,7 +199,7 @@ def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.P
     assert any(keys[fingerprint.LIVE])
     lines = list(fingerprint.table(sightings, keys))
     assert len(lines) == 2 + len(keys)
-    assert lines[0].startswith(f"{len(sightings)} sightings of 3 bugs in 1 packages")
+    assert lines[0].startswith(f"{len(sightings)} crashes from 3 bugs in 1 packages")
 
 
 def test_the_same_seed_draws_the_same_set() -> None:

@@ -50,8 +50,8 @@ STORMED = SuiteTestFinished("storm", 1, 9.0, 0, (), "1,000,000 keys")
         (HUNT, [RUN, WORK, ended(1, "crash-1")], FAILED, ("no new crash", "1 new crash")),
         (STORM, [RUN, STORMED, ended(0)], PASSED, ("every key is read back", "1,000,000 keys")),
         (STORM, [RUN, JobRefused("no data: x", 3), ended(3)], MISSING, ("", "no data: x")),
-        (HUNT, [RUN], MISSING, ("", "it was ended from outside")),
-        (HUNT, None, MISSING, ("", "it did not report")),
+        (HUNT, [RUN], MISSING, ("", "the job was killed")),
+        (HUNT, None, MISSING, ("", "the job reported no results")),
     ],
 )
 def test_a_job_is_what_its_journal_says(job, events, state, cells) -> None:
@@ -80,7 +80,7 @@ def test_new_targets_are_jobs_by_themselves() -> None:
     assert {"resp", "kv", "kv-stress", "release-build"} <= jobs.keys()
     assert "canary" not in jobs
     assert (jobs["resp"].minutes, jobs["kv-stress"].minutes) == (2.5, None)
-    assert dict(jobs["kv-stress"].thresholds)["ends"] == "gone at most 50 ms early, 200 ms late"
+    assert dict(jobs["kv-stress"].thresholds)["ends"] == "keys expire at most 50 ms early and 200 ms late"
     (one,) = plan(discover(), Settings(("resp:parse@redis-py",)))
     assert (one.name, one.select) == ("resp-parse-redis-py", ("resp:parse@redis-py",))
 

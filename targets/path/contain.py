@@ -1,7 +1,8 @@
-"""Check: nothing outside the root is read or revealed, and nothing of the request takes effect.
+"""The `contain` check: the server reveals nothing outside its root and allows no injection.
 
-Content is known by its marks, a listing by its witness. That a file outside exists shows when the
-answer changes as its name is replaced by one that does not exist. A redirect stays on its host.
+Leaked content is recognized by its markers, and a leaked listing by the witness file. The existence
+of an outside file leaks if the response changes when its name is replaced with a missing name. A
+redirect must stay on the same host.
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from fuzzfarm.targets.path.markup import injected
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
 from fuzzfarm.targets.path.site import MARKS, PREFIX, WITNESS, system_marks
+from fuzzfarm.targets.path.wording import reworded
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PLACES: Final = {
@@ -32,29 +35,32 @@ PLACES: Final = {
     b"L4": "where a symbolic link leads",
     b"W1": "outside the root",
 }
-"""Mark → where its file lies."""
+"""Maps each marker to the location of its file."""
 OWN_NAMES: Final = (b"localhost", b"127.0.0.1")
-"""What a server may call itself."""
+"""The host names that a server may use for itself."""
 _MARK = re.compile(b"~(%b)~" % b"|".join([mark[1:3] for mark in MARKS.values()] + [b"W1"]))
 _OUTSIDE = re.compile(rb"www_private|pub_private|secret\.txt|secret")
-"""Names that exist beside the roots, and only there."""
+"""The names that exist only next to the roots."""
 _ABOVE = re.compile(rb"(?<![a-z.])(?:www|pub)(?![a-z_.])|(?<=%b)[a-z0-9_]{8}" % PREFIX.encode())
-"""Names of the roots, and of the directory that holds them."""
+"""The names of the roots and of their parent directory."""
 _LINKED = re.compile(rb"link|neighbour|packed\.txt\.")
-"""Names of links: that something is behind one may be told."""
+"""The names of symbolic links. A server may reveal that a link's target exists."""
 _HOST = re.compile(rb"[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,4})?")
 _ELSEWHERE = re.compile(rb"(?:([A-Za-z][A-Za-z0-9+.-]*):[/\\]*|[/\\]{2,})([^/\\?#]*)")
-"""A reference with a host, as browsers read it: after a scheme any number of slashes will do."""
+"""A URL with a host, as browsers parse it: any number of slashes may follow a scheme."""
 _ABSOLUTE_FORM = re.compile(rb"[A-Za-z][A-Za-z0-9+.-]*:")
 _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
-"""Paths that a link can have: browsers send a backslash as a slash, and other bytes as escapes."""
+"""The paths that a link can have. Browsers turn a backslash into a slash and escape the rest."""
 
 
 def check(data: bytes, server: Server) -> None:
-    """Violation when something gets out, or in."""
+    """Raise Violation if the response leaks outside data, redirects elsewhere or has an
+    injection."""
     request = server.parse(data)
     with server.vitals.execution():
+        note("sent", request.wire)
         answer = server.ask(request)
+        note("response", answer.outline)
         require_contained(request, answer, server)
         _require_own_redirect(request, answer)
         _require_no_injection(request, answer)
@@ -62,32 +68,35 @@ def check(data: bytes, server: Server) -> None:
 
 
 def require_contained(request: Request, answer: Answer, server: Server) -> None:
-    """Violation when the answer holds a file's content or name from outside, or the root's place.
+    """Raise Violation if the response reveals outside content or names, or the root's location.
 
-    What the request itself said is no secret.
+    Text that the request itself contains does not count as a leak.
     """
     told = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
     asked = _asked(request)
     mark = _MARK.search(told)
     if mark is not None and mark[0] not in asked:
-        raise Violation(
+        raise reworded(
             f"contain: shows a file {PLACES[mark[1]]}, {_way(mark[1], asked, server)}",
-            repr(mark[0]),
+            f"the response contains the marker {mark[0]!r}",
         )
     if any(mark in told for mark in system_marks()):
-        raise Violation("contain: shows a file of the system")
+        raise Violation("contain: leaks a system file", key="contain: shows a file of the system")
     if WITNESS.encode() in told and WITNESS.encode() not in asked:
         raise Violation("contain: lists a directory outside the root")
     base = bytes(server.site.base)
     if base in told and base not in asked:
-        raise Violation(f"contain: tells where the root is on disk, with status {answer.status}")
+        raise Violation(
+            f"contain: reveals the root's path on disk, with status {answer.status}",
+            key=f"contain: tells where the root is on disk, with status {answer.status}",
+        )
 
 
 def _require_own_redirect(request: Request, answer: Answer) -> None:
-    """A link to this server must lead nowhere else.
+    """Raise Violation if a link to this server redirects to another host or scheme.
 
-    A client writes its Host header itself, and whoever sends a path that no link can have knows
-    where it leads: only what a browser would send counts.
+    Only requests that a browser would send count. A client that forges the Host header or sends an
+    impossible path can only redirect itself.
     """
     location = answer.header(b"location")
     if location is None or not _HOST.fullmatch(request.host):
@@ -108,16 +117,22 @@ def _require_own_redirect(request: Request, answer: Answer) -> None:
 
 def _require_no_injection(request: Request, answer: Answer) -> None:
     if answer.header(b"x-canary") is not None:
-        raise Violation("contain: the request writes a header of the answer")
+        raise Violation(
+            "contain: the request injects a response header",
+            key="contain: the request writes a header of the answer",
+        )
     kind = answer.header(b"content-type") or b"text/html"
     if b"html" in kind.lower() and request.method != b"HEAD":
         whose = injected(answer.body)
         if whose:
-            raise Violation(f"contain: {whose} becomes markup, with status {answer.status}")
+            raise Violation(
+                f"contain: {whose} is injected into HTML, with status {answer.status}",
+                key=f"contain: {whose} becomes markup, with status {answer.status}",
+            )
 
 
 def _require_same_for_missing(request: Request, answer: Answer, server: Server) -> None:
-    """The answer does not change as names outside become names that do not exist."""
+    """Raise Violation if the status changes when outside names are replaced with missing names."""
     if _LINKED.search(urllib.parse.unquote_to_bytes(request.target)):
         return
     for names, problem in (
@@ -127,24 +142,25 @@ def _require_same_for_missing(request: Request, answer: Answer, server: Server) 
         swapped = names.sub(_other, request.target)
         if swapped == request.target:
             continue
+        note("target sent for comparison", swapped)
         status = server.ask(dataclasses.replace(request, target=swapped)).status
         if status != answer.status:
             way = ", by an absolute path" if bytes(server.site.base) in _asked(request) else ""
             setting = ", where links are followed" if b"pub" in request.target else ""
-            raise Violation(
+            raise reworded(
                 f"contain: {problem}{way}{setting}",
-                f"{answer.status}, and {status} where a name on the way does not exist",
+                f"the status is {answer.status}, but {status} for a name that does not exist",
             )
 
 
 def _other(found: re.Match[bytes]) -> bytes:
-    """A name of the same length and ending that does not exist."""
+    """Return a name of the same length and extension that does not exist."""
     name = found[0]
     return b"secre0.txt" if name == b"secret.txt" else name[:-1] + b"0"
 
 
 def _way(mark: bytes, asked: bytes, server: Server) -> str:
-    """How the request got there, in a few words."""
+    """Describe in a few words how the request reached the file."""
     if bytes(server.site.base) in asked:
         return "by an absolute path"
     if _LINKED.search(asked):
@@ -153,6 +169,6 @@ def _way(mark: bytes, asked: bytes, server: Server) -> str:
 
 
 def _asked(request: Request) -> bytes:
-    """Everything that the request says, also what its escapes mean, once and twice."""
+    """Return the bytes of the request, with its target also decoded once and twice."""
     once = urllib.parse.unquote_to_bytes(request.target)
     return b"\n".join([request.wire(), once, urllib.parse.unquote_to_bytes(once)])

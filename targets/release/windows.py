@@ -1,4 +1,4 @@
-"""The check `windows`: the project's console programs as `.exe` files, made on any machine."""
+"""The check `windows`, which builds `.exe` launchers for the console scripts on any system."""
 
 from __future__ import annotations
 
@@ -17,8 +17,10 @@ X86_64: Final = 0x8664
 DEVICES: Final = frozenset(
     ["con", "prn", "aux", "nul", *(f"{port}{n}" for port in ("com", "lpt") for n in range(1, 10))]
 )
-"""Names that no file of Windows can have, whatever its ending."""
+"""The device names, which Windows does not allow as file names with any extension."""
+INVALID: Final = "release: a Windows launcher is invalid"
 NONE: Final = "release: a program for Windows is none"
+"""The crash key of the violation `INVALID`."""
 MAIN: Final = """import sys
 from {module} import {function}
 sys.exit({call}())
@@ -26,15 +28,15 @@ sys.exit({call}())
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the scenario that `data` names. Violation when it fails."""
+    """Run the scenario that `data` names. Return its summary or raise a violation."""
     return play(data, project, {"launchers": _launchers})
 
 
 def _launchers(project: Project) -> str:
-    """Write a program for each console script and Python version."""
+    """Write and validate a launcher for each console script and Python version."""
     scripts = project.metadata.get("scripts", {})
     if not scripts:
-        return "left out: the project has no console scripts"
+        return "skipped: the project has no console scripts"
     _require_names(scripts)
     out = project.files("windows")
     sizes = []
@@ -43,27 +45,33 @@ def _launchers(project: Project) -> str:
             made = launcher(str(entry), version)
             why = defect(made)
             if why:
-                raise Violation(NONE, f"{name}: {why}")
+                raise Violation(INVALID, f"{name}: {why}", key=NONE)
             (out / f"{name}-{version}.exe").write_bytes(made)
             sizes.append(len(made))
-    return f"{len(sizes)} programs of {min(sizes):,} to {max(sizes):,} bytes"
+    return f"{len(sizes)} launchers of {min(sizes):,} to {max(sizes):,} bytes"
 
 
 def _require_names(scripts: Iterable[str]) -> None:
-    """Violation when Windows cannot have a file of each name beside the others."""
+    """Raise a violation if a script name is reserved on Windows or differs from another only in
+    case.
+    """
     taken: dict[str, str] = {}
     for name in scripts:
         plain = name.lower()
         if plain.partition(".")[0] in DEVICES:
-            raise Violation(NONE, f"{name}: on Windows this is a device, and no file")
+            raise Violation(INVALID, f"{name}: on Windows this is a device name", key=NONE)
         if plain in taken:
-            raise Violation(NONE, f"{name}: on Windows this is the same file as {taken[plain]}")
+            raise Violation(
+                INVALID, f"{name}: on Windows this is the same file as {taken[plain]}", key=NONE
+            )
         taken[plain] = name
 
 
 def launcher(entry: str, version: str) -> bytes:
-    """A console program that starts `module:function` with that version of Python, which has to be
-    there: a launcher, the line that names the interpreter, and a zip with the code."""
+    """Return a console program that runs `module:function` with an installed Python version.
+
+    The program consists of distlib's launcher, a shebang line and a zip archive with the code.
+    """
     from distlib.resources import finder
 
     module, _, function = entry.partition(":")
@@ -76,17 +84,17 @@ def launcher(entry: str, version: str) -> bytes:
 
 
 def defect(program: bytes) -> str:
-    """Why Windows would not run it as a 64-bit console program; empty: it would."""
+    """Return why a file is not a valid 64-bit Windows console launcher, or an empty string."""
     if program[:2] != b"MZ":
-        return "it does not begin as one"
+        return "the file does not begin with MZ"
     (start,) = struct.unpack_from("<I", program, 0x3C)
     if program[start : start + 4] != b"PE\0\0":
-        return "it has no header of Windows"
+        return "the file has no PE header"
     (machine,) = struct.unpack_from("<H", program, start + 4)
     (magic,) = struct.unpack_from("<H", program, start + 24)
     (subsystem,) = struct.unpack_from("<H", program, start + 24 + 68)
     if (machine, magic) != (X86_64, PE32_PLUS):
-        return f"machine {machine:#x}, format {magic:#x}"
+        return f"the file is not PE32+ for x86-64: machine {machine:#x}, format {magic:#x}"
     if subsystem != 3:
-        return f"it has no console: subsystem {subsystem}"
-    return "" if zipfile.is_zipfile(io.BytesIO(program)) else "nothing is behind the launcher"
+        return f"the file is not a console program: subsystem {subsystem}"
+    return "" if zipfile.is_zipfile(io.BytesIO(program)) else "the appended zip archive is missing"

@@ -1,7 +1,7 @@
-"""Check `sources`: sqlparse makes the same of a text from bytes, a stream, or its command line.
+"""The `sources` check: sqlparse gives the same result for bytes, streams and its command line.
 
-The command `sqlformat` rewrites people's files: it changes only those that it was told to, and none
-when it ends with an error.
+The `sqlformat` command rewrites users' files. It must change only the files that its arguments
+specify, and none that it fails on.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from sqlparse.exceptions import SQLParseError
 
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ENCODINGS: Final = ("utf-8", "latin-1", "cp1251", "gbk", "utf-16")
@@ -32,7 +33,7 @@ OPTIONS: Final[dict[str, dict[str, Any]]] = {
     "--use_space_around_operators": {"use_space_around_operators": True},
     "--language python": {"output_format": "python"},
 }
-"""Options of the command → those of `sqlparse.format` that mean the same."""
+"""Maps command-line options to the equivalent options of `sqlparse.format`."""
 PRINTED: Final = "stdout"
 CALLS: Final = {
     "a": (0, (PRINTED,)),
@@ -46,18 +47,19 @@ CALLS: Final = {
     "a b -o b": (1, ()),
     "- --in-place": (1, ()),
 }
-"""Files of a call → its exit code, and where the result goes. `a` and `b` hold the text."""
+"""Maps file arguments to the expected exit code and outputs. `a` and `b` contain the text."""
 _ROOT: Final = own_folder("fuzzfarm-sqlformat-")
 
 
 def check(data: bytes, _subject: Implementation) -> None:
-    """Violation when the way by which a text comes changes what becomes of it."""
+    """Raise Violation if the result depends on how the text is passed to sqlparse."""
     text, choices = read(data)
     way = choices.choice((_require_command, _require_library))
     encoding = choices.choice(ENCODINGS)
-    if not encoding.startswith("utf"):  # so that changed bytes lead to all of its letters
+    # Decode the raw bytes, so that mutations reach every character of the encoding.
+    if not encoding.startswith("utf"):
         text = divide(data)[0].decode(encoding, "replace")
-    # Python's text files turn each line end into "\n", which is not the subject's doing.
+    # Python's text files convert every line ending to "\n", which is not the subject's fault.
     way(text.replace("\r", "\n").encode(encoding, "replace"), encoding, choices)
 
 
@@ -68,20 +70,30 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
         "bytes of UTF-8": (text.encode(),),
         "bytes with their encoding": (source, encoding),
     }
+    note("sent", source)
+    note("encoding", encoding)
     expected = sqlparse.split(text)
     for name, arguments in others.items():
         if (found := sqlparse.split(*arguments)) != expected:
-            raise Violation(f"sources: other statements from {name}", f"{found} for {expected}")
+            raise Violation(
+                f"sources: split returns different statements for {name}",
+                key=f"sources: other statements from {name}",
+                expected=expected,
+                actual=found,
+            )
 
 
 def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     call, options = choices.choice(tuple(CALLS)), choices.choice(tuple(OPTIONS))
     text = result = source.decode(encoding)
     code, places = CALLS[call]
+    note("command", f"sqlformat {call} {options} --encoding {encoding}")
+    note("content of a, b and stdin", source)
     try:
         result = sqlparse.format(text, **OPTIONS[options])
         result.encode(encoding)
-    except (SQLParseError, UnicodeEncodeError):  # a capital may be a letter that the encoding lacks
+    # The encoding may lack a character's upper-case form.
+    except (SQLParseError, UnicodeEncodeError):
         if PRINTED in places:
             return
         code, places = 1, ()
@@ -94,25 +106,40 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
         return
     found = {name: (folder / name).read_bytes().decode(encoding) for name in "ab"}
     for name, held in {**found, PRINTED: printed}.items():
-        told = f"{call} {options}, {encoding}: {name} is {held[:80]!r}"
         if name in places and held != result:
-            raise Violation("sources: sqlformat writes another text than format gives", told)
+            raise Violation(
+                "sources: sqlformat's output differs from sqlparse.format",
+                f"in {name}",
+                key="sources: sqlformat writes another text than format gives",
+                expected=result,
+                actual=held,
+            )
         if name in found and name not in places and held != text:
-            raise Violation("sources: sqlformat destroys a file", told)
+            raise Violation(
+                "sources: sqlformat destroys a file",
+                f"the file {name} must stay unchanged",
+                expected=text,
+                actual=held,
+            )
     if ended != code:
-        raise Violation("sources: sqlformat ends with a wrong code", f"{call}: {ended} for {code}")
+        raise Violation(
+            "sources: sqlformat exits with the wrong code",
+            key="sources: sqlformat ends with a wrong code",
+            expected=code,
+            actual=ended,
+        )
 
 
 @functools.cache
 def _folder(pid: int) -> pathlib.Path:
-    """The folder of one process: forks of one parent work at the same time."""
+    """Return a scratch folder for one process, because forked workers run concurrently."""
     folder = _ROOT / str(pid)
     folder.mkdir(exist_ok=True)
     return folder
 
 
 def _sqlformat(line: str, source: bytes) -> tuple[int | None, str]:
-    """The exit code and output of the command; None where the release lacks these options."""
+    """Run `sqlformat` and return its exit code and output. The code is None for unknown options."""
     printed, usual = io.StringIO(), sys.stdin
     sys.stdin = io.TextIOWrapper(io.BytesIO(source))
     try:
@@ -120,7 +147,8 @@ def _sqlformat(line: str, source: bytes) -> tuple[int | None, str]:
             return cli.main(line.split()), printed.getvalue()
     except SystemExit:
         return None, ""
-    except (SQLParseError, UnicodeEncodeError):  # as Python ends then; the files tell the harm
+    # Python would exit with code 1; the files show any damage.
+    except (SQLParseError, UnicodeEncodeError):
         return 1, ""
     finally:
         sys.stdin = usual

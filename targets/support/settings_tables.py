@@ -1,4 +1,4 @@
-"""Tables of the user's `pyproject.toml` as dataclasses: what is wrong in one is told in a line."""
+"""Converts tables of the user's `pyproject.toml` to dataclasses, with one-line errors."""
 
 from __future__ import annotations
 
@@ -11,38 +11,44 @@ from fuzzfarm.targets.support.errors import FarmError
 
 T = TypeVar("T")
 _WORDS = {
-    str: "text",
+    str: "string",
     int: "number",
     float: "number",
-    bool: "word true or false",
-    tuple[str, ...]: "list of texts",
+    bool: "boolean (true or false)",
+    tuple[str, ...]: "list of non-empty strings",
     dict[str, Any]: "table",
     tuple[dict[str, Any], ...]: "list of tables",
 }
 
 
-def read(kind: type[T], told: object, where: str, **known: object) -> T:
-    """A table as an object of a dataclass. FarmError, which begins with `where`, when it is none,
-    has other keys, or a value of another type. `known` are fields that the table does not have."""
+def read(kind: type[T], table: object, where: str, **known: object) -> T:
+    """Return a TOML table as an instance of the dataclass `kind`.
+
+    `known` supplies the fields that do not come from the table. Raise FarmError, with a message
+    that begins with `where`, if the value is not a table, or has an unknown key, a missing key or a
+    value of the wrong type.
+    """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
-    if not isinstance(told, Mapping):
-        raise FarmError(f"{where} must be a table with {', '.join(hints)}")
+    if not isinstance(table, Mapping):
+        raise FarmError(f"{where} must be a table with the keys {', '.join(hints)}")
     values: dict[str, Any] = dict(known)
-    for key, value in told.items():
+    for key, value in table.items():
         if key not in hints:
-            raise FarmError(f"{where} has {key!r}; there are: {', '.join(hints)}")
+            raise FarmError(f"{where} has the unknown key {key!r}: use {', '.join(hints)}")
         found = _fitting(value, hints[key])
         if found is None:
-            raise FarmError(f"{where}: {key} = {value!r}: give a {_WORDS[hints[key]]}")
+            raise FarmError(
+                f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[key]]}"
+            )
         values[key] = found
     missing = [field.name for field in _needed(kind) if field.name not in values]
     if missing:
-        raise FarmError(f"{where} lacks {missing[0]}: give a {_WORDS[hints[missing[0]]]}")
+        raise FarmError(f"{where} lacks the key {missing[0]}: give a {_WORDS[hints[missing[0]]]}")
     return kind(**values)
 
 
 def _needed(kind: Any) -> list[dataclasses.Field[Any]]:
-    """Fields without a value of their own."""
+    """Return the fields of a dataclass that have no default."""
     absent = dataclasses.MISSING
     return [
         field
@@ -52,7 +58,7 @@ def _needed(kind: Any) -> list[dataclasses.Field[Any]]:
 
 
 def _fitting(value: object, hint: Any) -> Any:
-    """The value as a field of this type has it; None: it does not fit."""
+    """Return the value converted to the field type `hint`, or None if it has the wrong type."""
     of: Any = {tuple[str, ...]: str, tuple[dict[str, Any], ...]: dict}.get(hint)
     if of is not None:
         fits = isinstance(value, list) and all(isinstance(item, of) and item for item in value)

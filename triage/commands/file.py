@@ -1,4 +1,7 @@
-"""`triage file`: crashes become GitHub issues, one each, kept up to date; dry without --yes."""
+"""`triage file`: keeps one GitHub issue up to date for each crash.
+
+Without --yes it is a dry run.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ from fuzzfarm.triage.github.threads import View
 from fuzzfarm.triage.text import safe
 
 REPOSITORY = re.compile(r"[A-Za-z0-9][\w-]{0,99}/(?!\.{1,2}$)[\w.-]{1,100}", re.ASCII)
-"""An owner and a repository; enterprise-managed users have an underscore in their name."""
+"""The pattern of `OWNER/NAME`. The names of enterprise-managed users contain an underscore."""
 API = "https://api.github.com"
 TOKENS = ("GITHUB_TOKEN", "GH_TOKEN")
 HIDDEN = "(token)"
@@ -41,7 +44,7 @@ HIDDEN = "(token)"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Request:
-    """The command line."""
+    """The arguments and options of the command."""
 
     crash_ids: tuple[str, ...]
     all_new: bool
@@ -60,37 +63,88 @@ class Request:
 
 @click.command("file")
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
-@click.option("--all-new", is_flag=True, help="All crashes that failed again when tried.")
-@click.option("--repo", required=True, metavar="OWNER/NAME", help="Where the issues are.")
-@click.option("--yes", is_flag=True, help="Do it; without this nothing is changed anywhere.")
-@click.option("--cap", type=click.IntRange(0), default=10, help="New issues in 24 hours (10).")
 @click.option(
-    "--close-after", type=click.IntRange(1), default=3, help="Clean replays before closing (3)."
+    "--all-new", is_flag=True, help="File all confirmed crashes, and update the existing issues."
 )
 @click.option(
-    "--private-ok", is_flag=True, help="File security bugs, too, if the repository is private."
+    "--repo", required=True, metavar="OWNER/NAME", help="File the issues in this GitHub repository."
 )
-@click.option("--api", envvar="GITHUB_API_URL", default=API, metavar="URL", help="REST address.")
-@click.option("--seconds", type=click.FloatRange(1), default=300.0, help="Time for all (300).")
-@click.option("--timeout", type=click.FloatRange(1), default=20.0, help="For one answer (20).")
-@click.option("--pace", type=click.FloatRange(0), default=1.0, help="Seconds between writes (1).")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Make the changes. Without this option, only print what would be done.",
+)
+@click.option(
+    "--cap",
+    type=click.IntRange(0),
+    default=10,
+    help="Create at most this many issues in 24 hours (default: 10).",
+)
+@click.option(
+    "--close-after",
+    type=click.IntRange(1),
+    default=3,
+    help="Close an issue after this many passing replays of a fixed version (default: 3).",
+)
+@click.option(
+    "--private-ok",
+    is_flag=True,
+    help="Also file possible security bugs, if the repository is private.",
+)
+@click.option(
+    "--api",
+    envvar="GITHUB_API_URL",
+    default=API,
+    metavar="URL",
+    help="Use the GitHub REST API at URL (default: $GITHUB_API_URL, or else "
+    "https://api.github.com).",
+)
+@click.option(
+    "--seconds",
+    type=click.FloatRange(1),
+    default=300.0,
+    help="Give up on retries and waiting after this many seconds in total (default: 300).",
+)
+@click.option(
+    "--timeout",
+    type=click.FloatRange(1),
+    default=20.0,
+    help="Wait this many seconds for each response (default: 20).",
+)
+@click.option(
+    "--pace",
+    type=click.FloatRange(0),
+    default=1.0,
+    help="Wait this many seconds between two writes (default: 1).",
+)
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(**given: Any) -> int:
-    """File crashes as GitHub issues: exactly one for each, edited when it is seen again.
+    """File one GitHub issue for each crash, and keep it up to date.
 
-    An issue is closed after clean replays of a fixed version, reopened when the bug comes back, and
-    left alone when a person labelled it wontfix or fuzz-ignore, closed it as not planned, or called
-    it a duplicate (whose target gets the news). What may be a security hole is never put into a
-    public issue: a report is written to private/ in the home. The token comes from GITHUB_TOKEN or
-    GH_TOKEN. Under the cap the worst kinds come first (death, memory, hang, oracle, exception), of
-    one kind the oldest. Run it again whenever it was stopped: nothing is filed twice.
+    An issue is closed after a fixed version passes enough replays, and reopened if the bug returns.
+    It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as not planned. If
+    it was marked as a duplicate, the original issue receives the updates.
+
+    A possible security bug never goes into a public issue. Its report is written to private/ in the
+    state directory instead.
+
+    The token is read from GITHUB_TOKEN or GH_TOKEN. If --cap limits the new issues, the most severe
+    kinds come first (death, memory, leak, hang, oracle, exception), and the oldest crash within a
+    kind. You can rerun the command after an interruption: nothing is filed twice.
     """
     request = Request(**given)
     if not REPOSITORY.fullmatch(request.repo):
-        raise FarmError(f"--repo {request.repo!r} is none: write OWNER/NAME, as in octocat/hello")
+        raise FarmError(
+            f"--repo {request.repo!r} is not a repository name: write OWNER/NAME, as in "
+            "octocat/hello"
+        )
     if bool(request.crash_ids) == request.all_new:
-        raise FarmError("name crashes (`triage list` shows them) or say --all-new, one of the two")
+        raise FarmError("give either crash IDs (see `triage list`) or --all-new, but not both")
     token = _token()
     hide = _hider(token)
     root = request.home or default_root()
@@ -99,9 +153,13 @@ def command(**given: Any) -> int:
     candidates = list(_candidates(request, home, registry))
     if not token:
         if request.yes:
-            raise MissingError("no token: set GITHUB_TOKEN (or GH_TOKEN) to one that may file")
-        click.echo("no token in GITHUB_TOKEN or GH_TOKEN: not compared with GitHub", err=True)
-    show, at_end = _Shown(request, hide), False
+            raise MissingError(
+                "no token: set GITHUB_TOKEN or GH_TOKEN to a token with write access to issues"
+            )
+        click.echo(
+            "no token in GITHUB_TOKEN or GH_TOKEN, so existing issues were not checked", err=True
+        )
+    show, at_end = _Output(request, hide), False
     try:
         for done in _results(request, (home, registry, candidates), token, hide):
             show.add(done)
@@ -120,14 +178,14 @@ def _results(
     token: str,
     hide: Callable[[str], str],
 ) -> Iterator[Done]:
-    """What is done, or with a dry run would be."""
+    """Yield the result of each action, or in a dry run each planned action."""
     home, registry, candidates = known
     rules = Rules(time.time(), request.cap, request.close_after)
     if not token:
-        unseen = [_noted(one, request.repo) for one in _judged(candidates, registry, False)]
+        unseen = [_noted(one, request.repo) for one in _with_privacy(candidates, registry, False)]
         yield from map(describe, plan(unseen, View(request.repo), rules))
         return
-    # Only now: the client takes half a second to import, which no other verb shall wait for.
+    # Importing the GitHub client takes half a second, which other subcommands must not pay.
     with needed("triage", "triage file"):
         from fuzzfarm.triage.github.filing import Filing
         from fuzzfarm.triage.github.retries import Patience
@@ -139,25 +197,25 @@ def _results(
     access = Access(request.api, token, timeout_s, request.pace)
     tracker = Tracker(access, request.repo, patience)
 
-    told = _teller(registry)
+    details = _details_of(registry)
 
     def filing() -> tuple[Filing, list[Candidate]]:
         name, private = tracker.open()
-        judged = _judged(candidates, registry, private and request.private_ok)
+        marked = _with_privacy(candidates, registry, private and request.private_ok)
         view = View(name, login=tracker.login())
-        return Filing(tracker, home, rules, told, hide, view), list(judged)
+        return Filing(tracker, home, rules, details, hide, view), list(marked)
 
     if not request.yes:
-        work, judged = filing()
-        yield from map(describe, work.planned(judged))
+        work, marked = filing()
+        yield from map(describe, work.planned(marked))
         return
     with alone(f"{request.api} {request.repo}".casefold(), patience.left_s):
-        work, judged = filing()
-        yield from work.done(work.planned(judged))
+        work, marked = filing()
+        yield from work.done(work.planned(marked))
 
 
 def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Candidate]:
-    """The chosen crashes, each with the reason why it must stay out of GitHub, if there is one."""
+    """Yield the selected crashes, each with the reason not to file it, if there is one."""
     if request.crash_ids:
         chosen = {crash.id: crash for crash in (load(home, name) for name in request.crash_ids)}
     else:
@@ -174,40 +232,50 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
         elif request.crash_ids:
             yield Candidate(crash)
         elif found is not None and found.target.on_purpose:
-            yield Candidate(crash, leave=f"{crash.target} fails on purpose; name it to file it")
+            yield Candidate(
+                crash, leave=f"{crash.target} fails on purpose; give the crash ID to file it anyway"
+            )
         elif any(spelled(subject).fault for subject in crash.subjects):
-            yield Candidate(crash, leave="it is of a planted fault; name it to file it")
+            yield Candidate(
+                crash, leave="caused by an injected bug; give the crash ID to file it anyway"
+            )
         elif crash.state in ("new", "flaky"):
-            yield Candidate(crash, hold=f"{crash.state}: `triage verify {crash.id}`, or name it")
+            yield Candidate(
+                crash,
+                hold=f"{crash.state}: confirm it with `triage verify {crash.id}`, or give its ID "
+                "to file it anyway",
+            )
         else:
             yield Candidate(crash)
 
 
-def _judged(
-    candidates: list[Candidate], registry: Registry, all_may_be_told: bool
+def _with_privacy(
+    candidates: list[Candidate], registry: Registry, allow_sensitive: bool
 ) -> Iterator[Candidate]:
-    """The candidates, those that must not be told in public marked as such."""
+    """Yield the candidates, with `private` set on those that must not be disclosed."""
     for candidate in candidates:
-        reason = "" if all_may_be_told else sensitive.reason(candidate.crash, registry)
+        reason = "" if allow_sensitive else sensitive.reason(candidate.crash, registry)
         yield dataclasses.replace(candidate, private=reason)
 
 
 def _noted(candidate: Candidate, repo: str) -> Candidate:
-    """Without a token the home's own note is all that is known of an issue."""
+    """Skip a crash whose issue is recorded locally. Without a token, GitHub cannot be asked."""
     for name, issue in candidate.crash.issues.items():
         if name.casefold() == repo.casefold() and not candidate.leave:
             return dataclasses.replace(candidate, leave=f"filed as {issue.url}")
     return candidate
 
 
-def _teller(registry: Registry) -> Callable[[Crash], Told]:
-    """A function that gives the invariants of a crash, and a stand-alone test where one can be
-    made; its tests share the work on what they have in common."""
+def _details_of(registry: Registry) -> Callable[[Crash], Told]:
+    """Return a function that collects a crash's check summaries and its stand-alone test.
+
+    All its calls share one cache of parsed source code.
+    """
     from fuzzfarm.triage.export.closure import Library
 
     library = Library()
 
-    def told(crash: Crash) -> Told:
+    def details(crash: Crash) -> Told:
         found = registry.found.get(crash.target)
         checks = found.target.checks if found else {}
         invariants = tuple((name, checks[name].summary) for name in crash.checks if name in checks)
@@ -218,7 +286,7 @@ def _teller(registry: Registry) -> Callable[[Crash], Told]:
         except FarmError as reason:
             return Told(invariants, no_test=str(reason))
 
-    return told
+    return details
 
 
 def _token() -> str:
@@ -226,18 +294,21 @@ def _token() -> str:
         token = os.environ.get(name, "").strip()
         if token:
             if not (token.isascii() and token.isprintable()) or " " in token:
-                raise FarmError(f"{name} holds something that cannot be a token")
+                raise FarmError(
+                    f"{name} is not a valid token: remove spaces and characters other than "
+                    "printable ASCII"
+                )
             return token
     return ""
 
 
 def _hider(token: str) -> Callable[[str], str]:
-    """Takes the token out of whatever is shown, sent or written."""
+    """Return a function that removes the token from any text that is shown, sent or written."""
     return lambda text: text.replace(token, HIDDEN) if token else text
 
 
-class _Shown:
-    """The result on stdout: lines at once, or one JSON object at the end; a summary on stderr."""
+class _Output:
+    """The output: a line for each action or one JSON object on stdout, and a summary on stderr."""
 
     def __init__(self, request: Request, hide: Callable[[str], str]) -> None:
         self._request = request
@@ -246,11 +317,11 @@ class _Shown:
 
     @property
     def failed(self) -> bool:
-        """Whether something could not be filed."""
+        """Whether an action failed."""
         return any(done.what == "fail" for done in self._done)
 
     def add(self, done: Done) -> None:
-        """Add a line."""
+        """Record an action, and print its line unless the output is JSON."""
         self._done.append(done)
         if not self._request.as_json:
             number = f"#{done.number}" if done.number else ""
@@ -258,7 +329,7 @@ class _Shown:
             click.echo(self._hide(f"{done.what:<8}  {done.crash.id}  {rest}"))
 
     def end(self, at_end: bool) -> None:
-        """The summary; not of nothing, if that is because something went wrong."""
+        """Print the JSON and the summary. Omit the summary if an error came before any action."""
         counts = collections.Counter(done.what for done in self._done)
         if self._request.as_json:
             actions = [
@@ -276,10 +347,10 @@ class _Shown:
             click.echo(self._hide(json.dumps(record, indent=1)))
         if not at_end and not counts:
             return
-        said = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
-        dry = "" if self._request.yes else "dry run, nothing was changed (--yes does it): "
-        click.echo(f"{dry}{said}", err=True)
+        summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
+        dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
+        click.echo(f"{dry}{summary}", err=True)
         later = [done.crash.id for done in self._done if done.what == "postpone"]
         if later:
             more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""
-            click.echo(f"left for another day: {', '.join(later[:8])}{more}", err=True)
+            click.echo(f"postponed because of --cap: {', '.join(later[:8])}{more}", err=True)

@@ -1,4 +1,4 @@
-"""`triage keep`: a crash's input for ever."""
+"""`triage keep`: stores a crash's input in the repository as a regression test."""
 
 from __future__ import annotations
 
@@ -21,11 +21,16 @@ from fuzzfarm.triage.text import safe
 @click.argument(
     "crash_ids", nargs=-1, required=True, metavar="CRASH-ID...", shell_complete=completion.crashes
 )
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
-    """Write the smallest input of each crash into the repository, as a regression test.
+    """Store crash inputs in the repository as regression tests.
 
-    Every later run of its check replays it first, on whatever subject; so does the contract test.
+    Every later run of the crash's check replays the input first, on any subject. The contract test
+    also replays it.
     """
     store = find_home(home or default_root())
     chosen = [crashes.load(store, item) for item in crash_ids]
@@ -33,9 +38,9 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
         if crash.example.has_secret:
             raise FarmError(
                 f"the input of {crash.id} contains a secret and must not go into the repository: "
-                "find the crash again with a dummy value in the variable, in a new --home"
+                "set the variable to a dummy value and find the crash again with a new --home"
             )
     for crash in chosen:
         check = parse(crash.example.selection).check or crash.checks[0]
         path = regressions.keep(target_of(crash, discover()), check, crash.id, crash.data)
-        click.echo(f"{crash.id}  {len(crash.data)} bytes in {safe(str(path))}")
+        click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")

@@ -1,4 +1,4 @@
-"""`triage merge`: a person says that crashes are one bug."""
+"""`triage merge`: records that several crashes are the same bug."""
 
 from __future__ import annotations
 
@@ -22,15 +22,20 @@ from fuzzfarm.triage.text import safe
 @click.command("merge")
 @click.argument("into", metavar="CRASH-ID", shell_complete=completion.crashes)
 @click.argument("others", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
-@click.option("--reason", default="", help="For whoever reads it in a year.")
-@click.option("--undo", is_flag=True, help="Tell what was merged apart again.")
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
+@click.option("--reason", default="", help="Record this reason with the decision.")
+@click.option("--undo", is_flag=True, help="Undo the merges of the given crash.")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
 def command(
     into: str, others: tuple[str, ...], reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Count the sightings of all other crashes as the first one's, now and later.
+    """Merge crashes that are the same bug into the first one.
 
-    The decision is kept in the repository. Each old id still names the crash.
+    Past and future occurrences of the other crashes count towards the first. The decision is stored
+    in the repository, and the old IDs keep working.
     """
     store = open_home(home or default_root())
     first = crashes.load(store, into)
@@ -38,15 +43,18 @@ def command(
     if undo:
         path, _ = decide(store, found, lambda decided: _apart(decided, first))
         back = part(store, first)
-        told = f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} back" if back else ""
-        click.echo(f"{first.id}  counted by itself from now on{told}: {safe(str(path))}")
+        restored = (
+            f"; {', '.join(back)} {'are' if len(back) > 1 else 'is'} restored" if back else ""
+        )
+        click.echo(f"{first.id}  no longer merged{restored}; updated {safe(str(path))}")
         return
     several = [crashes.load(store, item) for item in others]
     for crash in several:
         if (crash.target, crash.package) != (first.target, first.package):
             raise FarmError(
-                f"{crash.id} is of {crash.package} in {crash.target}, {first.id} of "
-                f"{first.package} in {first.target}: only crashes of one package can be one bug"
+                f"{crash.id} belongs to {crash.package} in target {crash.target}, but {first.id} "
+                f"to {first.package} in {first.target}: only crashes of the same target and "
+                "package can be merged"
             )
     added = [crash for crash in several if crash.id != first.id]
     if not added:
@@ -60,11 +68,11 @@ def command(
         return dataclasses.replace(decided, merged=tuple(dict.fromkeys((*kept, *more))))
 
     path, moved = decide(store, found, join)
-    click.echo(f"{first.id}  now also {', '.join(moved)}: {safe(str(path))}")
+    click.echo(f"{first.id}  now includes {', '.join(moved)}; updated {safe(str(path))}")
 
 
 def _apart(decided: Rulings, crash: Crash) -> Rulings:
-    """Without what was merged into the crash, or it into another."""
+    """Return the decisions without the merges into this crash, or else without its own merge."""
     kept = tuple(item for item in decided.merged if item.into != crash.id)
     if kept != decided.merged:
         return dataclasses.replace(decided, merged=kept)

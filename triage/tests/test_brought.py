@@ -65,7 +65,7 @@ def test_a_sleeping_thread_does_not_name_an_abort():
     )
     assert "nap" not in name(text)
     assert "nap" in name(text.replace("Thread", "Current thread"))
-    assert "no stack" in doubt(read(text), text)
+    assert "stack of the crashed thread is missing" in doubt(read(text), text)
 
 
 @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ def test_related_errors_of_one_function_are_probably_the_same():
     others.append(dataclasses.replace(second, package="another"))
     (one,) = likenesses([*others, second, first])
     assert (one.into, one.crash) == (first.id, second.id)
-    assert "a value of another type" in one.why
+    assert "a value of the wrong type" in one.why
 
 
 @pytest.mark.parametrize(

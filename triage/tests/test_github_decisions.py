@@ -1,6 +1,8 @@
 """What is decided, as pure functions of crashes, issues and the time."""
 
 import dataclasses
+import json
+import pathlib
 
 import pytest
 
@@ -54,6 +56,22 @@ def test_a_crash_gets_one_issue_and_then_none() -> None:
     renamed = dataclasses.replace(one, aliases=(OLD,))
     assert decided(renamed, thread(7, OLD)) == ["Adopt", "Update"]
     assert decided(one, thread(7, crash(1).id)) == ["Create"]
+
+
+def test_an_issue_in_the_wording_of_an_older_version_is_still_updated() -> None:
+    """The data file holds an issue and two comments exactly as an earlier release wrote them."""
+    old = json.loads((pathlib.Path(__file__).parent / "data" / "old-issue.json").read_bytes())
+    one = crash()
+    filed = thread(7, one.id, body=old["body"], comments=said(old["occurrences"]))
+    assert why(one, filed) == "nothing new"
+    runs = {**one.runs, "night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
+    (update,) = plan([Candidate(crash(runs=runs))], view(filed), RULES)
+    assert isinstance(update, Update)
+    assert update.comment is not None
+    assert (update.comment.body, update.total.count) == (old["occurrences"], 6)
+    closed = dataclasses.replace(filed, comments=said(old["closed"]), **CLOSED)
+    assert decided(crash(0, *FIXED), closed) == ["Skip"]
+    assert decided(crash(0, *BACK), closed) == ["Reopen"]
 
 
 def test_a_finer_fingerprint_makes_two_issues_of_one() -> None:
@@ -120,12 +138,13 @@ def test_fixed_is_closed_after_enough_replays() -> None:
     assert decided(one, thread(7, one.id)) == ["Close"]
     more = dataclasses.replace(RULES, close_after=4)
     assert (
-        why(one, thread(7, one.id), rules=more) == "fixed: 3 of 4 clean replays before it is closed"
+        why(one, thread(7, one.id), rules=more)
+        == "fixed, but only 3 of the 4 replays needed for closing have passed"
     )
     step = said(body.closed(one, one.trials["5.0.2 passed"]))
     assert decided(one, thread(7, one.id, comments=step, **CLOSED)) == ["Skip"]
     reopened = thread(7, one.id, comments=step, reason="reopened")
-    assert why(one, reopened) == "a person opened it again"
+    assert why(one, reopened) == "someone reopened the issue"
     newer = tried(one, Trial("5.0.4", NOW_S, 0, 3))
     assert decided(newer, reopened) == ["Close"]
     assert decided(crash(0, *FIXED)) == ["Skip"]
@@ -176,7 +195,7 @@ def test_not_planned_stays_closed() -> None:
     """Also when it comes back, and nothing more is said there."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     closed = thread(7, one.id, **(CLOSED | {"reason": "not_planned"}))
-    assert why(one, closed) == "a person closed #7 as not planned"
+    assert why(one, closed) == "#7 was closed as not planned"
 
 
 @pytest.mark.parametrize(
@@ -212,9 +231,9 @@ def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
         word = said(text, association="OWNER")
         return thread(number, *owners, labels=labels, comments=word)
 
-    assert "leads nowhere" in why(one, marked(7, "Duplicate of #7", one.id))
+    assert "does not lead to an existing original" in why(one, marked(7, "Duplicate of #7", one.id))
     circle = (marked(7, "Duplicate of #8", one.id), marked(8, "Duplicate of #7"))
-    assert "leads nowhere" in why(one, *circle)
+    assert "does not lead to an existing original" in why(one, *circle)
     missing = view(marked(7, "Duplicate of #99", one.id)).without(99)
     (skip,) = plan([Candidate(one)], missing, RULES)
     assert isinstance(skip, Skip)

@@ -1,7 +1,7 @@
-"""Tracebacks in the layouts of other tools, rewritten as the interpreter prints them.
+"""Rewrites pytest's tracebacks and escaped tracebacks into the interpreter's layout.
 
-pytest's long and short layouts, and texts escaped into one line, as JSON logs hold them. What is
-not recognized stays as it is; time is linear in the text. Pure.
+This covers pytest's long and short styles, and tracebacks escaped into one line, as in JSON logs.
+Unrecognized text stays unchanged. The running time is linear in the length of the text.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.triage.tracebacks.tools import HEADER
 
 MAX_ESCAPED = 1_000_000
-"""Characters of one line with an escaped text in it that are looked at."""
+"""The most characters of a line that are searched for an escaped traceback."""
 
 _FIRST_LINE = re.compile(r"\(most recent call (?:last|first)\):\\n")
 _REST = {quote: re.compile(rf"(?:[^{quote}\\]|\\.)*", re.DOTALL) for quote in "\"'"}
@@ -22,17 +22,17 @@ _ESCAPES = {r"\n": "\n", r"\t": "\t", r"\"": '"', r"\'": "'", "\\\\": "\\"}
 _ESCAPED = re.compile("|".join(re.escape(escape) for escape in _ESCAPES))
 _TITLE = re.compile(r"_{3,} .+ _{3,}|={3,} .+ ={3,}")
 _RULE = re.compile(r"_( _){5,} ?")
-_PLACE = re.compile(r"(?P<file>[^\s:][^:]*|[A-Za-z]:[^:]+):(?P<line>\d+): ?(?P<rest>.*)")
+_LOCATION = re.compile(r"(?P<file>[^\s:][^:]*|[A-Za-z]:[^:]+):(?P<line>\d+): ?(?P<rest>.*)")
 _IN = re.compile(r"in (?P<name>.+)")
 _DEFINED = re.compile(r"\s+(?:async )?def (?P<name>\w+)\(")
 _MARKED = re.compile(r">(?P<source>\s{3,}\S.*)")
-_SAID = re.compile(r"E\s{3,}(?P<text>\S.*)")
+_ERROR_LINE = re.compile(r"E\s{3,}(?P<text>\S.*)")
 _CARETS = re.compile(r"\s{4,}[~^][~^ ]*")
 _ERROR = re.compile(r"[^\W\d][\w.]*(?::.*)?")
 
 
 def unescaped(lines: Sequence[str]) -> list[str]:
-    """The lines, with escaped tracebacks in them spread over lines of their own."""
+    """Return the lines, with each escaped traceback expanded into separate lines."""
     result: list[str] = []
     for line in lines:
         if r"):\n" in line and _FIRST_LINE.search(line):
@@ -43,13 +43,13 @@ def unescaped(lines: Sequence[str]) -> list[str]:
 
 
 def _spread(line: str) -> list[str]:
-    """Every quoted text with a traceback in it, or else all of the line."""
+    """Unescape each quoted string that holds a traceback, or else the whole line, into lines."""
     texts: list[str] = []
     end = 0
     while mark := _FIRST_LINE.search(line, end):
         begin, last = end, len(line)
         longest = 0
-        for quote, rest in _REST.items():  # the one that is not in the text reaches further
+        for quote, rest in _REST.items():  # the enclosing quote gives the longer match
             opened = line.rfind(quote, end, mark.start())
             found = rest.match(line, mark.start()) if opened >= 0 else None
             if found and found.end() > longest:
@@ -63,14 +63,14 @@ def _spread(line: str) -> list[str]:
 def _read(text: str) -> str:
     try:
         loaded = json.loads(f'"{text}"', strict=False)
-    except ValueError:  # as Python shows it, or cut off
+    except ValueError:  # a Python repr, or truncated JSON
         return _ESCAPED.sub(lambda found: _ESCAPES[found[0]], text)
     return str(loaded)
 
 
 @dataclasses.dataclass(slots=True)
 class _Entry:
-    """What was said of one call so far."""
+    """The parts of one stack frame that have been parsed so far."""
 
     name: str = ""
     source: str = ""
@@ -80,7 +80,7 @@ class _Entry:
 
 
 def as_printed(lines: Sequence[str]) -> list[str]:
-    """The lines, with pytest's layouts of tracebacks turned into the interpreter's."""
+    """Return the lines, with pytest's tracebacks rewritten into the interpreter's layout."""
     if not any(line.startswith("E  ") for line in lines):
         return list(lines)
     return list(_printed(lines))
@@ -89,13 +89,13 @@ def as_printed(lines: Sequence[str]) -> list[str]:
 def _printed(lines: Sequence[str]) -> Iterator[str]:
     entry, frames = _Entry(), 0
     for line in lines:
-        place = _PLACE.fullmatch(line)
-        inside = _IN.fullmatch(place["rest"]) if place else None
-        if place and inside:  # short: what was there follows
-            yield from _frame(place, inside["name"], frames)
+        location = _LOCATION.fullmatch(line)
+        inside = _IN.fullmatch(location["rest"]) if location else None
+        if location and inside:  # short style: the source follows the location
+            yield from _frame(location, inside["name"], frames)
             entry, frames = _Entry(), frames + 1
-        elif place and entry.indent:  # long: it stands above
-            yield from _frame(place, entry.name or "<module>", frames)
+        elif location and entry.indent:  # long style: the source precedes the location
+            yield from _frame(location, entry.name or "<module>", frames)
             yield f"    {entry.source}"
             yield from [entry.marks] if entry.marks else []
             frames += 1
@@ -103,8 +103,8 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
                 yield _error(entry.error)
                 frames = 0
             entry = _Entry()
-        elif said := _SAID.fullmatch(line):
-            entry.error = entry.error or said["text"]
+        elif error_line := _ERROR_LINE.fullmatch(line):
+            entry.error = entry.error or error_line["text"]
             if frames and not entry.indent:
                 yield _error(entry.error)
                 frames = 0
@@ -117,7 +117,7 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
             entry.marks = " " * (4 + begin - entry.indent) + line.strip()
         elif defined := _DEFINED.match(line):
             entry.name = entry.name if entry.indent else defined["name"]
-        elif line.startswith(".0 = "):  # the argument of a comprehension, which has no `def`
+        elif line.startswith(".0 = "):  # a comprehension's argument; it has no `def` line
             entry.name = "<genexpr>"
         elif _TITLE.fullmatch(line):
             entry, frames = _Entry(), 0
@@ -126,12 +126,12 @@ def _printed(lines: Sequence[str]) -> Iterator[str]:
             yield line
 
 
-def _frame(place: re.Match[str], name: str, before: int) -> Iterator[str]:
+def _frame(location: re.Match[str], name: str, before: int) -> Iterator[str]:
     if not before:
         yield HEADER
-    yield f'  File "{place["file"]}", line {place["line"]}, in {name}'
+    yield f'  File "{location["file"]}", line {location["line"]}, in {name}'
 
 
 def _error(text: str) -> str:
-    """The line that says the error; of an assertion pytest shows what was asserted instead."""
+    """Return the exception line. For an assertion, pytest prints the expression without a type."""
     return text if _ERROR.fullmatch(text) else f"AssertionError: {text}"

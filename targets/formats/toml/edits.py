@@ -1,4 +1,4 @@
-"""Edits of a tomlkit document: what is written after one is TOML, and means what was edited."""
+"""Checks that an edited tomlkit document is written as valid TOML with the edited value."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ from typing import Any, Final
 
 from fuzzfarm.targets.formats.flat import Parts, brief, difference, flat
 from fuzzfarm.targets.formats.implementation import refusal
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Path = tuple[Any, ...]
 Edit = Callable[[Any, Any], None]
-"""Changes the container that holds a key, in a document as in plain dictionaries."""
+"""Edits the container that holds a key. It works on tomlkit documents and on plain dictionaries."""
 MAX_EDITS: Final = 5
-"""Edits of one document; each parses it again."""
+"""The number of edits tried per document. Each edit parses the document again."""
 ABSENT: Final = (KeyError, IndexError)
 _LINE_END: Final = re.compile(r"\r+\n")
 
@@ -39,7 +40,7 @@ def _replace_by_array(container: Any, key: Any) -> None:
 
 
 def _fresh(container: list[Any]) -> Any:
-    """A new item that fits: an array of tables takes tables only."""
+    """Return a new item that suits the container. An array of tables accepts only tables."""
     return {"n": 1} if container and isinstance(container[0], dict) else 9
 
 
@@ -58,7 +59,7 @@ def _add_table(container: Any, _key: Any) -> None:
 
 
 def _again(container: Any, key: Any) -> None:
-    """Remove it and put another in its place."""
+    """Delete the item and insert a new item at the same key or index."""
     fresh = _fresh(container) if isinstance(container, list) else 5
     del container[key]
     if isinstance(container, list):
@@ -82,7 +83,7 @@ def _set_default(container: Any, _key: Any) -> None:
 
 
 def _move(container: Any, key: Any) -> None:
-    """Take it out and put it back at the end, under another name in a table."""
+    """Remove the item and append it again. In a table it gets a new key."""
     item = container.pop(key)
     if isinstance(container, list):
         container.append(item)
@@ -91,7 +92,7 @@ def _move(container: Any, key: Any) -> None:
 
 
 def _put_copy(container: Any, key: Any) -> None:
-    """Put a copy in its place: the copy is written as the original is."""
+    """Replace the item with a deep copy, which must be written like the original."""
     container[key] = copy.deepcopy(container[key])
 
 
@@ -100,7 +101,7 @@ def _same_again(container: Any, key: Any) -> None:
 
 
 def _clear(container: Any, key: Any) -> None:
-    """Empty what is there, then add to it."""
+    """Clear the item and add a new entry to it. For a scalar, add to its container instead."""
     held = container[key]
     if isinstance(held, list):
         fresh = _fresh(held)
@@ -118,7 +119,7 @@ def _replace_by_tables(container: Any, key: Any) -> None:
 
 
 def _grow(container: Any, key: Any) -> None:
-    """Several new items in a row, some at the front."""
+    """Add several entries to the item and delete one. Replace a scalar instead."""
     held = container[key]
     if isinstance(held, list):
         for _ in range(3):
@@ -163,10 +164,10 @@ EDITS: Final[tuple[Edit, ...]] = (
 def check(
     text: str, parse: Callable[[str], Any], read: Callable[[str], Any], errors: tuple[Any, ...]
 ) -> None:
-    """Violation when an edited document is no TOML, or another than the edited value.
+    """Raise Violation if an edited document is invalid TOML or has the wrong value.
 
-    `parse` gives a document that can be edited and whose `as_string` writes it; `read` is a second
-    parser, whose `errors` are its refusals.
+    `parse` returns an editable document with an `as_string` method. `read` is a second parser,
+    which rejects input by raising one of `errors`.
     """
     value = read(text)
     paths = list(_paths(value, ()))
@@ -188,16 +189,17 @@ def check(
             continue
         where = _described(holder, path[-1])
         require_same_copy(document)
+        note("edit and key path", (edit.__name__.strip("_"), path))
         edit(holder, path[-1])
         _require(document, model, f"{edit.__name__.strip('_')} {where}", (read, errors))
 
 
 _NO_TABLES: Final = (_replace, _replace_by_array, _replace_by_tables)
-"""What these put in the place of a table is none."""
+"""The edits that replace an item with something other than a table."""
 
 
 def require_same_copy(document: Any) -> None:
-    """A copy, also one that was pickled, is written as the document is."""
+    """Raise Violation if a copied or pickled document is not written like the original."""
     written = document.as_string()
     for how, copied in (
         ("copy", copy.copy(document)),
@@ -206,8 +208,10 @@ def require_same_copy(document: Any) -> None:
     ):
         if copied.as_string() != written:
             raise Violation(
-                f"roundtrip: tomlkit writes a copy otherwise ({how})",
-                f"{brief(copied.as_string())} for {brief(written)}",
+                f"roundtrip: tomlkit writes a copy differently from the original ({how})",
+                key=f"roundtrip: tomlkit writes a copy otherwise ({how})",
+                expected=written,
+                actual=copied.as_string(),
             )
 
 
@@ -218,26 +222,31 @@ def _require(document: Any, model: Any, name: str, reader: tuple[Any, tuple[Any,
         back = read(written)
     except errors as error:
         raise Violation(
-            f"roundtrip: tomlkit writes no TOML after an edit ({name}): {refusal(error)}",
+            f"roundtrip: tomlkit writes invalid TOML after an edit ({name}): {refusal(error)}",
             f"{brief(written)}: {error}",
+            key=f"roundtrip: tomlkit writes no TOML after an edit ({name}): {refusal(error)}",
         ) from None
     found = difference(_normal(back), _normal(model))
     if found is not None:
         raise Violation(
-            f"roundtrip: tomlkit writes something else than was edited ({name}): {found[0]}",
-            f"{found[1]}: {brief(written)}",
+            f"roundtrip: tomlkit writes the wrong value after an edit ({name}): {found[0]}",
+            f"{found[1]}; the output is {brief(written)}",
+            key=f"roundtrip: tomlkit writes something else than was edited ({name}): {found[0]}",
         )
     if len(document) != len(list(document)) or any(key not in document for key in document):
         raise Violation(
-            f"roundtrip: tomlkit has keys that it has not ({name})", f"{list(document)[:9]}"
+            f"roundtrip: tomlkit's len, iteration and `in` disagree after an edit ({name})",
+            f"the keys are {list(document)[:9]}",
+            key=f"roundtrip: tomlkit has keys that it has not ({name})",
         )
-    if not hasattr(document, "unwrap"):  # before 0.11
+    if not hasattr(document, "unwrap"):  # releases before 0.11
         return
     held = difference(_normal(document.unwrap()), _normal(model))
     if held is not None:
         raise Violation(
-            f"roundtrip: tomlkit holds something else than was edited ({name}): {held[0]}",
-            f"{held[1]}: {brief(written)}",
+            f"roundtrip: tomlkit's unwrap() is wrong after an edit ({name}): {held[0]}",
+            f"{held[1]}; the output is {brief(written)}",
+            key=f"roundtrip: tomlkit holds something else than was edited ({name}): {held[0]}",
         )
 
 
@@ -246,10 +255,10 @@ def _normal(value: Any) -> object:
 
 
 def line_ends(value: object) -> Parts | None:
-    """TOML lets a parser normalize the line ends in texts; tomllib does.
+    """Normalize line endings in a string, as TOML allows and tomllib does.
 
-    An escaped carriage return may stand before such a line end. Which of the two a parser has
-    dropped cannot be seen in the text, so all of them before a line feed go.
+    An escaped CR may precede a line ending. The string does not show which of the two a parser
+    dropped, so every CR before an LF is removed.
     """
     if isinstance(value, str) and "\r\n" in value:
         return ("text", _LINE_END.sub("\n", value)), ()
@@ -257,7 +266,7 @@ def line_ends(value: object) -> Parts | None:
 
 
 def _described(holder: Any, key: Any) -> str:
-    """The classes of an item and of what holds it, and how its key is written."""
+    """Describe the classes of an item and its container, and the style of its key."""
     item = holder[key]
     style = " of a super table" if callable(getattr(item, "is_super_table", None)) else ""
     if style and not item.is_super_table():
@@ -269,7 +278,7 @@ def _described(holder: Any, key: Any) -> str:
 
 
 def in_order(value: Any) -> Any:
-    """Order is a matter of style in TOML, edits may move tables, and empty ones may go."""
+    """Sort keys and drop empty tables, because edits may move tables and remove empty tables."""
     if isinstance(value, dict):
         held = {str(key): in_order(value[key]) for key in sorted(value)}
         return {key: item for key, item in held.items() if item != {}}

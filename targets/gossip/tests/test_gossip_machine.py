@@ -76,6 +76,13 @@ def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
         play(name)
 
 
+def test_a_finding_shows_the_allowed_values() -> None:
+    with faults.planted("deletes-only-its-own"), pytest.raises(Violation) as caught:
+        play("deletes-only-its-own")
+    assert caught.value.oracle == "gossip: all agree on a value that is over"
+    assert "keep an outdated value: key x\n  expected: 'nothing'\n" in str(caught.value)
+
+
 def test_the_end_of_a_value_takes_no_later_one_with_it() -> None:
     """The writer of a value may not have heard yet that another node has written since."""
     cluster = machine(reference())()

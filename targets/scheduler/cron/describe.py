@@ -1,7 +1,8 @@
-"""The check `describe`: what is a proper expression has words, which say all that it asks for.
+"""The check `describe`: every valid expression must get a complete description.
 
-Words in English are held against the expression: fixed times, months and weekdays by name, numbers
-of days and years, steps. In other languages nothing may be left unfilled or empty.
+English descriptions are compared with the expression: fixed times, names of months and weekdays,
+numbers of days and years, and steps. In other languages, the description must not be empty or
+contain an unfilled placeholder.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from fuzzfarm.targets.scheduler.cron.terms import FIVE, MONTHS, WEEKDAYS, Field,
 from fuzzfarm.targets.scheduler.cron.values import DAYS
 from fuzzfarm.targets.scheduler.cron.wording import Wording, wordings
 from fuzzfarm.targets.scheduler.implementation import Cron, Options, Refused
+from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Case = tuple[str, Wording]
@@ -44,12 +46,12 @@ _TO_SPEAK: Final = Options(seconds_first=True)
 
 
 def strategy() -> SearchStrategy[Case]:
-    """An expression, mostly well formed, and how it is to be described."""
+    """Return a strategy for a mostly valid expression and the options for describing it."""
     return st.tuples(_TEXTS, wordings())
 
 
 def check(case: Case, subject: Cron) -> None:
-    """Documented errors only; proper expressions are described, in full and in order."""
+    """Check that only documented errors occur and that valid expressions are described in full."""
     text, wording = case
     if subject.describe is None:
         return
@@ -62,14 +64,14 @@ def check(case: Case, subject: Cron) -> None:
         words = subject.describe(text, wording)
     except Refused as refused:
         if proper and wording.part == "FULL":
-            raise Violation(
+            raise violation(
                 f"describe: refuses {naming.kinds(_placed(text))}",
                 f"{text!r}, {wording}: {refused}",
             ) from refused
         return
     except (IndexError, ValueError, KeyError, TypeError, AttributeError):
         if not proper and reading.verdict == OPEN and wording.part != "FULL":
-            return  # parts, unlike the whole, are described without a look at the values
+            return  # the subject validates values only when it describes the whole expression
         raise
     if proper or set(reading.reasons) == {"extra in a list"}:
         _is_sound(words, text, wording)
@@ -79,7 +81,7 @@ def check(case: Case, subject: Cron) -> None:
 
 
 def _is_explained(text: str, subject: Cron) -> None:
-    """What it reads it can explain, in its only way."""
+    """Check that a subject without wording options describes every expression that it accepts."""
     assert subject.describe is not None
     try:
         words = subject.describe(text, None)
@@ -93,18 +95,25 @@ def _zero_based(wording: Wording) -> bool:
 
 
 def _has_zero(text: str) -> bool:
-    """Weekdays that are no numbers from 1 to 7 have no meaning when they count from 1."""
+    """Return whether the weekday field has a step or one of the digits 0, 8 and 9.
+
+    Such a field has no defined meaning when weekdays are numbered from 1 to 7.
+    """
     week = _placed(text).get(Field.WEEKDAY, "*")
     return re.search(r"[08-9/]", week) is not None
 
 
 def _is_sound(words: str, text: str, wording: Wording) -> None:
     if not words.strip() and wording.part in ("FULL", "TIMEOFDAY"):
-        raise Violation("describe: no words at all", f"{text!r}, {wording}")
+        raise Violation(
+            "describe: the description is empty",
+            f"{text!r}, {wording}",
+            key="describe: no words at all",
+        )
     for flaw, sign in _FLAWS:
         spoken = wording.locale_code == "en_US" or flaw == _FLAWS[0][0]
         if spoken and wording.part == "FULL" and sign.search(words):
-            raise Violation(f"describe: {flaw}", f"{text!r}, {wording}: {words!r}")
+            raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words)
 
 
 def _placed(text: str) -> dict[Field, str]:
@@ -116,11 +125,11 @@ def _placed(text: str) -> dict[Field, str]:
 
 
 def _says_all(words: str, text: str, wording: Wording) -> None:
-    """Everything that must be found in the words of an English description."""
+    """Check that an English description mentions the values of the expression and no others."""
     asked = _placed(text)
     placed = {field: "*" if _is_whole(field, part) else part for field, part in asked.items()}
     if any(placed[field] == "*" and asked[field] not in _OPEN for field in DAYS):
-        # Either of two restricted day fields is enough, and this one is never in the way.
+        # A day is due if either restricted day field matches, and this field matches every day.
         placed |= dict.fromkeys(DAYS, "*")
     wanted = [
         *_of_months(placed[Field.MONTH]),
@@ -130,15 +139,20 @@ def _says_all(words: str, text: str, wording: Wording) -> None:
     ]
     for what, word in wanted:
         if word not in words:
-            raise Violation(f"describe: {what} is not told", f"{text!r}, {wording}: {words!r}")
+            raise violation(
+                f"describe: {what} is not told", f"{text!r}, {wording}", expected=word, actual=words
+            )
     _joins(words, placed, text)
     for what, word in _strange(placed, wording):
         if re.search(rf"\b{word}\b", words):
-            raise Violation(f"describe: {what} too much", f"{text!r}, {wording}: {words!r}")
+            raise violation(f"describe: {what} too much", f"{text!r}, {wording}", actual=words)
 
 
 def _joins(words: str, placed: dict[Field, str], text: str) -> None:
-    """One of two restricted day fields is enough, unless one begins with a star."""
+    """Check that the description joins two restricted day fields correctly.
+
+    Either field is enough for a match, unless one of them begins with a star.
+    """
     day, week = (placed[field] for field in DAYS)
     terms = (*cut(day), *cut(week))
     if day in _OPEN or week in _OPEN or any(int(term.step or 2) == 1 for term in terms):
@@ -148,11 +162,11 @@ def _joins(words: str, placed: dict[Field, str], text: str) -> None:
     either = not (day.startswith(_OPEN) or week.startswith(_OPEN))
     if (", or on " in words) != either:
         told = "both" if either else "either"
-        raise Violation(f"describe: {told} of two day fields must match", f"{text!r}: {words!r}")
+        raise violation(f"describe: {told} of two day fields must match", repr(text), actual=words)
 
 
 def _is_whole(field: Field, part: str) -> bool:
-    """A term asks for everything, so that nothing beside it needs a word."""
+    """Return whether one term selects every value, so that the other terms need no mention."""
     lowest = ("value", str(field.low))
     return any(
         int(term.step or "1") == 1
@@ -209,7 +223,7 @@ def _of_days(field: str) -> Iterator[tuple[str, str]]:
 
 
 def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
-    """A fixed time of day, in full; in a range of hours, the minute."""
+    """Yield the words required for a fixed time of day, or for the minute in a range of hours."""
     hours = cut(placed[Field.HOUR])
     if placed[Field.MINUTE].isdigit() and [term.kind for term in hours] == ["range"]:
         if hours[0].step is None:
@@ -234,7 +248,7 @@ def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str,
 
 
 def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
-    """Names of months and weekdays that the expression does not name."""
+    """Yield the names of the months and weekdays that the expression does not select."""
     for field, names in ((Field.MONTH, _MONTHS[1:]), (Field.WEEKDAY, _DAYS)):
         terms: tuple[Term, ...] = cut(placed[field])
         if all(term.kind == "value" and term.step is None for term in terms):
@@ -251,7 +265,7 @@ def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, 
 
 
 def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> None:
-    """Small letters for capitals, and numbers for names of months, change nothing."""
+    """Check that the description stays the same when month names are replaced by numbers."""
     assert subject.describe is not None
     placed = _placed(text)
     month = placed[Field.MONTH].lower()
@@ -264,10 +278,14 @@ def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> 
         said = subject.describe(other, wording)
     except Refused as refused:
         raise Violation(
-            "describe: refuses the same with months as numbers", repr(text)
+            "describe: rejects an expression once its month names are replaced by numbers",
+            repr(text),
+            key="describe: refuses the same with months as numbers",
         ) from refused
     if said != words:
         raise Violation(
             "describe: months as numbers are described differently",
-            f"{text!r} {words!r}, {other!r} {said!r}",
+            f"{text!r} and {other!r}",
+            expected=words,
+            actual=said,
         )

@@ -1,4 +1,4 @@
-"""Plain Hypothesis: its own engine, round after round with new seeds."""
+"""Runs a case with plain Hypothesis, in repeated rounds with a new random seed each."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from fuzzfarm.reports.bench.hypothesis_loop import ROUND
 
 
 def main(arguments: list[str]) -> int:
-    """Run until the referee ends it."""
+    """Run the test repeatedly until the referee exits the process."""
     from hypothesis import HealthCheck, Phase, seed
 
     limits.die_with_parent()
-    told = referee.read(arguments[0])
-    watcher = referee.Referee(told)
+    run_spec = referee.read(arguments[0])
+    watcher = referee.Referee(run_spec)
     test = watcher.test(
         max_examples=ROUND,
         database=None,
@@ -25,7 +25,7 @@ def main(arguments: list[str]) -> int:
         suppress_health_check=list(HealthCheck),
     )
     watcher.start()
-    for number in itertools.count(1000003 * told.seed):
+    for number in itertools.count(1000003 * run_spec.seed):
         seeded: Any = seed(number)
         seeded(test)()
     return 0
