@@ -171,7 +171,8 @@ class AttemptBlocked(NamedTuple):
 class LeftOut(NamedTuple):
     """Tests that are not run, or code that is not instrumented.
 
-    `kind` is `test`, `package`, `module` or `function`.
+    `kind` is `test`, `package`, `module` or `function`. It is `guidance` if tests ran without
+    coverage guidance, and `names` then holds the release of Hypothesis.
     """
 
     kind: str

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import gc
 import sys
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import code_cache
 
@@ -37,11 +38,12 @@ def loaded() -> None:
 
     Objects created by imports are frozen and never scanned.
     """
-    entropy = sys.modules.get("hypothesis.internal.entropy")
-    if entropy is not None and _FREEZES_ALL_DICTIONARIES:
+    entropy: Any = sys.modules.get("hypothesis.internal.entropy")
+    if hasattr(entropy, "deterministic_PRNG") and _FREEZES_ALL_DICTIONARIES:
         # On first use, Hypothesis asks the garbage collector what refers to its random generator,
         # and warns if the referrer is frozen. Many suites turn that warning into an error.
-        with entropy.deterministic_PRNG():
+        # The function is private, so a release may have changed its signature.
+        with contextlib.suppress(TypeError), entropy.deterministic_PRNG():
             pass
     gc.freeze()
     gc.set_threshold(*_USUAL)

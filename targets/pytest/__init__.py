@@ -7,7 +7,7 @@ TARGET = Target(
         "suite": Subject(
             adapter="fuzzfarm.targets.pytest.suite:suite",
             summary="the tests that pytest collects from a path or test ID, with its options",
-            requires=("pytest>=7", "hypothesis>=6.140"),
+            requires=("pytest>=7", "hypothesis"),
             argument="PATH",
         ),
     },

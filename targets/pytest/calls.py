@@ -27,7 +27,7 @@ class Call:
     label: str
     """The function's name, with `#2` and so on for repeated names; empty in a decorated test."""
     state: Any
-    """Hypothesis's `StateForActualGivenExecution`."""
+    """Hypothesis's `StateForActualGivenExecution`, or a `GivenCall` in a run without guidance."""
     run_as_usual: Callable[[], None]
     """A function that runs the call with Hypothesis's own engine."""
 
@@ -78,6 +78,7 @@ class Interceptor:
         self.calls: Calls | None = None
         self._patches = patches
         self._state: Any = None
+        self._originals: list[tuple[Any, str, Any]] = []
 
     def install(self) -> None:
         """Patch Hypothesis to route its engine and its explicit examples through this object."""
@@ -86,11 +87,21 @@ class Interceptor:
         module: Any = core
         states = module.StateForActualGivenExecution
         usual = states.run_engine
+        self._originals = [
+            (states, "run_engine", usual),
+            (module, "execute_explicit_examples", module.execute_explicit_examples),
+            (module, "fail_health_check", module.fail_health_check),
+        ]
         states.run_engine = lambda state: self._engine(usual, state)
         module.execute_explicit_examples = functools.partial(
             self._explicit, module.execute_explicit_examples
         )
         module.fail_health_check = functools.partial(_health_check, module.fail_health_check)
+
+    def close(self) -> None:
+        """Undo `install`."""
+        for owner, name, original in self._originals:
+            setattr(owner, name, original)
 
     def _explicit(self, usual: Callable[..., Iterator[Any]], state: Any, *more: Any) -> list[Any]:
         """Record a call, and return the failures of its explicit examples, which run first."""

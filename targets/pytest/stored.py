@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from fuzzfarm.targets.support.stored_choices import choices_from_bytes
 from fuzzfarm.targets.toolkit import hypothesis_tests
 
 _END = b"\0"
@@ -40,8 +41,6 @@ def _name_of(data: bytes) -> str:
 
 def choices_of(data: bytes) -> Sequence[Any] | None:
     """Return the choices of a test case, or None if it has none, like an explicit example."""
-    from hypothesis.database import choices_from_bytes
-
     _, _, choices = data.partition(_END)
     return choices_from_bytes(choices) if choices else None
 

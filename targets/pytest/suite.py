@@ -65,6 +65,10 @@ class TestSuite:
         """The IDs of the Hypothesis tests, in pytest's order."""
         return tuple(self._items)
 
+    def intercept_with(self, interceptor: Interceptor) -> None:
+        """Use another interceptor of `@given` calls. Call this before `configure`."""
+        self._interceptor, self._watcher = interceptor, Watcher(interceptor)
+
     def configure(self, ready: Callable[[], None]) -> None:
         """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
 

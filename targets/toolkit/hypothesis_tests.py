@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.stored_choices import choices_from_bytes, choices_to_bytes
 from fuzzfarm.targets.toolkit import awaiting
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
 from fuzzfarm.targets.toolkit.references import load
@@ -31,11 +32,8 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
     if isinstance(check, Machine):
         from hypothesis.stateful import get_state_machine_test
 
-        make = cast("Callable[[Any], Any]", load(check.machine, where))
-        machine = _made(lambda: awaiting.made(make(subject)), where, check.machine)
-        _made(lambda: awaiting.await_steps(machine, where), where, check.machine)
         chosen = settings(stateful_step_count=check.steps, **options)
-        return get_state_machine_test(machine, settings=chosen)
+        return get_state_machine_test(_machine(check, subject, where), settings=chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
     run = cast("Callable[[Any, Any], object]", load(check.check, where))
     run = awaiting.checking(run, f"{where}: {check.check}")
@@ -48,13 +46,42 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
     return test
 
 
+def public_test_of(check: Property | Machine, subject: object, where: str) -> Callable[[], None]:
+    """Return a function that runs the check like `test_of`, with only Hypothesis's public API."""
+    if isinstance(check, Property):
+        return cast("Callable[[], None]", test_of(check, subject, where, max_examples=1))
+    from hypothesis import settings
+    from hypothesis.stateful import run_state_machine_as_test
+
+    machine = _machine(check, subject, where)
+    chosen = settings(stateful_step_count=check.steps, database=None)
+    return lambda: run_state_machine_as_test(machine, settings=chosen)
+
+
+def _machine(check: Machine, subject: object, where: str) -> Any:
+    make = cast("Callable[[Any], Any]", load(check.machine, where))
+    machine = _made(lambda: awaiting.made(make(subject)), where, check.machine)
+    _made(lambda: awaiting.await_steps(machine, where), where, check.machine)
+    return machine
+
+
+def strategy_of(reference: str) -> Any:
+    """Return the strategy of a `Fuzz` check. Raise FarmError if it cannot be created."""
+    try:
+        return load(reference)()
+    except FarmError:
+        raise
+    except Exception as error:  # the user gets one line instead of a traceback
+        raise FarmError(
+            f"the strategy {reference} raised {type(error).__name__}: {error}"
+        ) from error
+
+
 def pieces(data: bytes) -> list[bytes]:
     """Split a stored test case into its single choices, for the minimizer.
 
     The pieces concatenate to `data`. Data that is not a valid test case stays in one piece.
     """
-    from hypothesis.database import choices_from_bytes, choices_to_bytes
-
     choices = choices_from_bytes(data)
     found = [choices_to_bytes((choice,)) for choice in choices or ()]
     return found if b"".join(found) == data else [data]

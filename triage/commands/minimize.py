@@ -111,6 +111,11 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
             f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; run "
             f"`triage verify {crash.id}` to try again"
         )
+    if result.is_opaque:
+        done_before = "Hypothesis has already shrunk this test case"
+        if crash.kind in ("death", "memory"):
+            done_before = "a test case that kills its process cannot be shrunk without guidance"
+        return f"{crash.id}  {done_before}; the input is unchanged  {replay_command(crash, home)}"
     if result.interrupted:
         end = "; interrupted: run the command again to continue"
     elif not result.complete:

@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit import dictionaries, input_sequences
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
@@ -97,6 +98,8 @@ class Result:
     seconds: float
     others: tuple[Other, ...] = ()
     interrupted: bool = False
+    is_opaque: bool = False
+    """Whether the input is a test case that only Hypothesis itself can read and shrink."""
 
     @property
     def reproducible(self) -> bool:
@@ -176,6 +179,10 @@ class _Work:
         if last.failure is None or mark != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
+        if _is_opaque(self._job, data):
+            replays = self._clean.repeat(data, self._options.replays, 1, self._is_late)
+            result = self._result(data, data, replays, complete=True, interrupted=False)
+            return dataclasses.replace(result, is_opaque=True)
         # An outline costs one execution, which for a hang takes the whole time limit.
         outline = None if last.failure.kind in ("hang", "death") else self._clean.outline
         order = self._read(input_sequences.split(data), outline)
@@ -192,14 +199,16 @@ class _Work:
             interrupted = True
         if not complete and search.current != self._sure:
             self._holds(search.current)
-        end_s = self._began_s + self._options.seconds
         replays = self._clean.repeat(
             self._sure,
             1 if interrupted else self._options.replays,
             self._options.parallel if last.failure.kind == "hang" else 1,
-            lambda: self._clock() > end_s,
+            self._is_late,
         )
         return self._result(data, self._sure, replays, complete=complete, interrupted=interrupted)
+
+    def _is_late(self) -> bool:
+        return self._clock() > self._began_s + self._options.seconds
 
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
@@ -346,6 +355,13 @@ def _pool(job: Job, folder: pathlib.Path, options: Options) -> Pool | ReplayPool
     if minimize is None:
         return ReplayPool(job, folder, options.parallel, options.clock)
     return Pool(lambda: minimize(job.setting), job.spec(folder), options.parallel, options.clock)
+
+
+def _is_opaque(job: Job, data: bytes) -> bool:
+    """Return whether an input is a test case that is not stored as choices."""
+    inputs = job.usual_engine.inputs
+    case = data.partition(b"\0")[2] if inputs.test_name else data
+    return inputs.is_choices and bound_of(case) is not None
 
 
 def _cases(inputs: InputFormat, data: bytes, outline: Outlines | None) -> Cases | Dialogs | None:

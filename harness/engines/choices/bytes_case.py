@@ -16,8 +16,7 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.engines.choices.cases import Case, of_test
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.hypothesis_tests import strategy_of
 
 
 class Drawn:
@@ -31,14 +30,7 @@ class Drawn:
         """The input of the latest execution."""
         max_size_bytes = self._max_size_bytes = loaded.check.max_size_bytes
         run, subject, strategy = loaded.run, loaded.adapter, loaded.inputs.strategy or ""
-        try:
-            structured: Any = load(strategy)()
-        except FarmError:
-            raise
-        except Exception as error:  # the user needs one line, not a traceback
-            raise FarmError(
-                f"the strategy {strategy} raised {type(error).__name__}: {error}"
-            ) from error
+        structured: Any = strategy_of(strategy)
 
         @settings(
             database=None,

@@ -18,7 +18,7 @@ from hypothesis.database import choices_from_bytes, choices_to_bytes
 from hypothesis.errors import StopTest, UnsatisfiedAssumption
 from hypothesis.reporting import with_reporter
 
-from fuzzfarm.harness.engines.choices import spare_steps
+from fuzzfarm.harness.engines.choices import guidance, spare_steps
 from fuzzfarm.harness.engines.choices.internals import (
     ConjectureData,
     Status,
@@ -106,12 +106,14 @@ class Case:
 
         Do nothing if the bytes are not valid choices.
         """
+        guidance.require_choices(stored)
         choices = choices_from_bytes(stored)
         if choices is not None:
             self.replay(choices)
 
     def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
+        guidance.require_choices(stored)
         choices = choices_from_bytes(stored)
         if choices is not None:
             self.narrate(choices, emit)
@@ -128,6 +130,10 @@ class Case:
         except self._skips as skip:
             self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
             return Status.INVALID
+        except Exception as error:
+            if guidance.is_mismatch(error):
+                guidance.give_up(error)
+            raise
         return Status.VALID
 
 

@@ -17,8 +17,7 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.discovery.selection import Selected
 
 _PACKAGE = "fuzzfarm.harness.engines.choices"
-WORKER = f"{_PACKAGE}.worker"
-SUITE_WORKER = f"{_PACKAGE}.suite_worker"
+WORKER = f"{_PACKAGE}.drive"
 COST = 10
 """The number of executions of a byte check that take about as long as one Hypothesis test case."""
 TEAR_DOWN_S = 2.0
@@ -51,12 +50,12 @@ ENGINE = Engine(
 
 PYTEST = Engine(
     name="pytest",
-    fuzz=python_program(SUITE_WORKER),
+    fuzz=python_program(WORKER),
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=project_digest,
     inputs=InputFormat("choices", _test_name),
     capabilities=Capabilities(tests_project=True, execution_cost=COST, stop_s=TEAR_DOWN_S),
-    forking=Forking(SUITE_WORKER, f"{_PACKAGE}.loaders:load_suite"),
+    forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_suite"),
     not_exportable="a Hypothesis test case",
 )

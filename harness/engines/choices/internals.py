@@ -1,16 +1,17 @@
 """The private names of Hypothesis that this engine needs.
 
-Hypothesis has no public way to run or shrink one test case from choices. No other module of the
-farm imports private names, and `test_internals.py` detects when a release changes them.
+Hypothesis has no public way to run or shrink one test case from choices. `self_test` checks these
+names when a job is loaded. If one has changed, the job runs in the package `unguided` instead.
 """
 
+import contextlib
 import functools
 import inspect
 import random
 import sys
 import types
-from collections.abc import Callable
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from typing import Any, Final, NamedTuple
 
 from hypothesis import control
 from hypothesis.core import encode_failure
@@ -24,6 +25,7 @@ from hypothesis.internal.conjecture.shrinker import sort_key
 from hypothesis.internal.conjecture.utils import calc_label_from_name
 from hypothesis.internal.entropy import get_seeder_and_restorer
 from hypothesis.internal.escalation import InterestingOrigin
+from hypothesis.internal.intervalsets import IntervalSet
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
 
@@ -33,6 +35,51 @@ ITEM: Final = calc_label_from_name("one more from many()")
 """The label of the span of one item of a list, set or dictionary, and of the choice that ends the
 collection.
 """
+TABLE_BUILDERS: Final = ("charmap", "intervals_from_codec")
+"""The functions of the module `charmap` that build and cache Unicode tables."""
+
+
+class Parts(NamedTuple):
+    """The `@given` function of a call, with its strategies and the arguments of the call."""
+
+    function: Any
+    strategies: dict[str, Any]
+    arguments: tuple[Any, ...]
+    named: dict[str, Any]
+
+
+def parts_of(state: Any) -> Parts:
+    """Return the parts of the call that a `StateForActualGivenExecution` runs."""
+    stuff = state.stuff
+    return Parts(state.wrapped_test, stuff.given_kwargs, stuff.args, stuff.kwargs)
+
+
+def database_of(state: Any) -> tuple[Any, bytes]:
+    """Return the example database of a call, which may be None, and the call's key in it."""
+    key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
+    return state.settings.database, function_digest(state.test) if key is None else key
+
+
+def draw_text(data: Any, alphabet: str) -> str:
+    """Draw a string from `st.data()` without loading the Unicode tables, as `st.text` would."""
+    return str(data.conjecture_data.draw_string(IntervalSet.from_string(alphabet)))
+
+
+@contextlib.contextmanager
+def without_traces() -> Iterator[None]:
+    """Within this context, run test cases that leave this process as it was.
+
+    Hypothesis does not search modules for constants, which is slow and writes files.
+    """
+    state, module, constants = random.getstate(), vars(control).copy(), vars(providers).copy()
+    if "_get_local_constants" in constants and "_local_constants" in constants:
+        vars(providers)["_get_local_constants"] = lambda: constants["_local_constants"]
+    try:
+        yield
+    finally:
+        vars(providers).update({name: it for name, it in constants.items() if callable(it)})
+        vars(control).update(module)
+        random.setstate(state)
 
 
 def rules_of(test: Any) -> frozenset[str]:
@@ -86,7 +133,7 @@ def protect_unicode_tables() -> tuple[types.CodeType, ...]:
     Building them takes seconds in the first test case that draws text, which must not count as a
     hang.
     """
-    builders = {name: getattr(charmap, name) for name in ("charmap", "intervals_from_codec")}
+    builders = {name: getattr(charmap, name) for name in TABLE_BUILDERS}
     vars(charmap).update({name: unpatched(builder) for name, builder in builders.items()})
     return tuple(inspect.unwrap(builder).__code__ for builder in builders.values())
 
@@ -104,12 +151,11 @@ __all__ = [
     "RuleStrategy",
     "RunIsComplete",
     "Status",
+    "charmap",
     "choice_permitted",
     "encode_failure",
-    "function_digest",
     "nicerepr",
     "protect_unicode_tables",
-    "providers",
     "rules_of",
     "sort_key",
     "spare_random_states",

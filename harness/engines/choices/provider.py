@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import functools
 import mmap
-import re
-import sys
 from collections.abc import Hashable, Sequence
 from typing import Any, Final
 
@@ -17,15 +15,10 @@ from fuzzfarm.harness.engines.choices.internals import (
     DataObserver,
     HypothesisProvider,
     choice_permitted,
-    providers,
 )
 from fuzzfarm.harness.engines.choices.trees import CLOSE, Open, Token
 from fuzzfarm.harness.protocol import last_input
 
-_OWN: Final = re.compile(
-    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*|\.targets(\.\w+)?)?"
-)
-"""A pattern for the farm's own modules. It does not match the modules inside a target's package."""
 _RARE: Final = 1e-3
 """The probability below which a boolean is assumed to end a sequence, such as a state machine's
 steps.
@@ -41,14 +34,6 @@ _ALONE: Final = 1 << 60
 
 With this value in `_lost`, nothing is read from the tree.
 """
-
-
-def pass_over_own_modules() -> None:
-    """Stop Hypothesis from drawing constants from the farm's code, which it mistakes for user code
-    in a source checkout.
-    """
-    seen: set[int] = getattr(providers, "_seen_modules", set())
-    seen.update(id(module) for name, module in list(sys.modules.items()) if _OWN.fullmatch(name))
 
 
 class Guided(HypothesisProvider):

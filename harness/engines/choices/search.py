@@ -15,8 +15,9 @@ from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.guidance import pass_over_own_modules
 from fuzzfarm.harness.engines.choices.internals import ConjectureData
-from fuzzfarm.harness.engines.choices.provider import Recorder, pass_over_own_modules
+from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.shrink import shrink
 from fuzzfarm.harness.engines.choices.trees import Value
 from fuzzfarm.harness.protocol.channel import Channel

@@ -6,26 +6,24 @@ are short, so that each of hundreds of tests runs soon.
 
 from __future__ import annotations
 
-import json
 import os
 import pathlib
 import random
 import signal
-import sys
 import traceback
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.choices import string_hooks
+from fuzzfarm.harness.engines.choices import guidance, suite_order
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.engines.choices.inner_given import InnerCalls, SuiteCase
-from fuzzfarm.harness.engines.choices.internals import function_digest, protect_unicode_tables
+from fuzzfarm.harness.engines.choices.internals import database_of, protect_unicode_tables
 from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.search import Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suite_entry import Tested
-from fuzzfarm.harness.engines.choices.worker import REPORT_S, run_with_hooks
+from fuzzfarm.harness.engines.choices.worker import REPORT_S
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
@@ -51,9 +49,6 @@ Each slice is twice as long as the previous one, up to `LONGEST_S`.
 """
 LONGEST_S: Final = 2.0
 MOST_DOUBLINGS: Final = 10
-GOLDEN: Final = 0.618
-DEATHS: Final = 5
-"""The number of processes that a test may kill before it is no longer scheduled."""
 
 
 class SuiteEngine:
@@ -67,7 +62,7 @@ class SuiteEngine:
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
         self._rng = random.Random(spec.seed)
         folder = pathlib.Path(spec.folder)
-        deaths = _deaths(folder)
+        deaths = suite_order.deaths(folder)
         self._keeper = Keeper(channel, folder, loaded.own)
         feedback = Feedback(loaded.own)
         feedback.install()
@@ -76,7 +71,9 @@ class SuiteEngine:
             channel, self._keeper, feedback, memory, words(), steady=spec.steady
         )
         self._now_s = self._around.clock(now_s)
-        self._tests = [Tested(name) for name in self._suite.tests]
+        self._tests = [
+            Tested(name) for name in suite_order.ordered(self._suite.tests, spec.job, deaths)
+        ]
         for test in self._tests:
             if self._suite.is_plain(test.name):
                 test.inner = InnerCalls(self._suite, test.name, self._keeper.mark_of)
@@ -84,13 +81,9 @@ class SuiteEngine:
         for name, count in deaths.items():
             if name in self._by_name:
                 self._by_name[name].has_died = True
-            if count >= DEATHS and name in self._by_name:
+            if count >= suite_order.DEATHS and name in self._by_name:
                 self._by_name[name].note = f"stopped after killing {count} worker processes"
                 self._by_name[name].over = True
-        first = _share(spec.job, len(self._tests))
-        if deaths:  # continue after the test that last killed a process
-            first = 1 + self._suite.tests.index(next(reversed(deaths)))
-        self._tests = self._tests[first:] + self._tests[:first]
         self._reported_s = 0.0
         self._current: Search | None = None
         self._watch = Watch(
@@ -199,7 +192,9 @@ class SuiteEngine:
             explored = True
             try:
                 self._explore(test, label, case, limit_s)
-            except BaseException:  # our own bug, which pytest would report as a test failure
+            except BaseException as error:  # pytest would report it as a test failure
+                if guidance.involves_hypothesis(error):
+                    guidance.give_up(error)
                 self._channel.say(Broke(traceback.format_exc()))
                 os._exit(lifecycle.BROKE)
 
@@ -297,52 +292,14 @@ class SuiteEngine:
         self._channel.say(Coverage(edges, features, origin))
 
 
-def _share(job: str, count: int) -> int:
-    """Return the index of the test at which a worker starts, so that a job's workers are far
-    apart."""
-    lane = int(job.rpartition("#")[2]) if job.rpartition("#")[2].isdecimal() else 1
-    return int(count * ((lane - 1) * GOLDEN % 1))
-
-
 def _saving(state: Any) -> Callable[[bytes], None]:
     """Return a function that saves a failing test case to the test's own Hypothesis database, where
     plain `pytest` finds it.
     """
-    key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
-    key = function_digest(state.test) if key is None else key
-    database = state.settings.database
+    database, key = database_of(state)
 
     def save(choices: bytes) -> None:
         if database is not None:
             database.save(key, choices)
 
     return save
-
-
-def _deaths(folder: pathlib.Path) -> dict[str, int]:
-    """Update and return the number of this worker's forks that each test has killed.
-
-    The test that killed the latest fork is last.
-    """
-    path = folder / "deaths.json"
-    found: dict[str, int] = {}
-    if path.is_file():
-        found.update(json.loads(path.read_text(encoding="utf-8")))
-    last = last_input.read(folder)
-    name = None if last is None else test_of(last)
-    if name is not None:
-        found[name] = found.pop(name, 0) + 1
-        path.write_text(json.dumps(found), encoding="utf-8")
-    return found
-
-
-DRIVE = lifecycle.Drive(SuiteEngine, string_hooks.rewritten, run_with_hooks)
-
-
-def main(arguments: list[str]) -> int:
-    """Run the job in the spec file named by the only argument."""
-    return lifecycle.main(arguments, DRIVE)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))

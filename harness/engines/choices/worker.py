@@ -10,14 +10,11 @@ import os
 import pathlib
 import random
 import signal
-import sys
 import time
-from collections.abc import Callable
 from typing import Final
 
 from hypothesis.database import choices_from_bytes
 
-from fuzzfarm.harness.engines.choices import string_hooks
 from fuzzfarm.harness.engines.choices.bytes_case import Drawn
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
@@ -28,7 +25,7 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Coverage, Progress
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.failure_recorder import Keeper
 from fuzzfarm.harness.workers.loading import Loaded
@@ -155,21 +152,3 @@ class Engine:
     def _report_coverage(self, origin: str) -> None:
         pool = self._search.explorer.pool
         self._channel.say(Coverage(pool.branches, pool.features, origin))
-
-
-def run_with_hooks(_spec: Spec, execute: Callable[[], object]) -> None:
-    """Call `execute` with the comparison hooks of this engine installed."""
-    Feedback().install()
-    execute()
-
-
-DRIVE = lifecycle.Drive(Engine, string_hooks.rewritten, run_with_hooks)
-
-
-def main(arguments: list[str]) -> int:
-    """Run the job in the spec file named by the only argument."""
-    return lifecycle.main(arguments, DRIVE)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))

@@ -14,9 +14,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from hypothesis.database import choices_from_bytes, choices_to_bytes
-
 from fuzzfarm.harness.protocol.outlines import Item, Outline
+from fuzzfarm.targets.support.stored_choices import choices_from_bytes, choices_to_bytes
 from fuzzfarm.triage.minimize.passes.sequences import (
     blocks,
     cut_head,

@@ -1,0 +1,71 @@
+"""The entry point of the engine's workers, which chooses between guided and unguided fuzzing."""
+
+from __future__ import annotations
+
+import pathlib
+import sys
+from collections.abc import Callable
+
+from fuzzfarm.harness.engines.choices import guidance, string_hooks
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.instrumentation import omissions
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.loading import Loaded
+
+
+class _Guided:
+    """A guided worker that is replaced by an unguided one if a private name fails it."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self._engine: lifecycle.Engine
+        if loaded.suite is None:
+            from fuzzfarm.harness.engines.choices.worker import Engine
+
+            self._engine = Engine(spec, channel, loaded)
+        else:
+            from fuzzfarm.harness.engines.choices.suite_worker import SuiteEngine
+
+            self._engine = SuiteEngine(spec, channel, loaded)
+        guidance.worker_folder = pathlib.Path(spec.folder)
+
+    def fuzz(self) -> None:
+        """Fuzz until the worker is stopped."""
+        try:
+            self._engine.fuzz()
+        except Exception as error:
+            if guidance.involves_hypothesis(error):
+                guidance.give_up(error)
+            raise
+
+
+def _make(spec: Spec, channel: Channel, loaded: Loaded) -> lifecycle.Engine:
+    reason = guidance.problem(of_suite=loaded.suite is not None)
+    reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
+    if not reason:
+        return _Guided(spec, channel, loaded)
+    from fuzzfarm.harness.engines.choices.unguided import suite_worker, worker
+
+    omissions.report("guidance", [f"Hypothesis {guidance.version()}"], reason)
+    if loaded.suite is None:
+        return worker.CheckWorker(spec, channel, loaded)
+    return suite_worker.SuiteWorker(spec, channel, loaded, loaded.suite)
+
+
+def run_with_hooks(_spec: Spec, execute: Callable[[], object]) -> None:
+    """Call `execute` with the comparison hooks of this engine installed."""
+    Feedback().install()
+    execute()
+
+
+DRIVE = lifecycle.Drive(_make, string_hooks.rewritten, run_with_hooks)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,156 @@
+"""Decides whether the installed Hypothesis can be guided, and reports when it cannot.
+
+This module imports no private name of Hypothesis, so it works with every release.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import pathlib
+import re
+import sys
+import traceback
+from typing import Final, NoReturn
+
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.stored_choices import bound_of
+from fuzzfarm.targets.support.unpatched import unpatched
+
+OLDEST: Final = (6, 140)
+"""The oldest release of Hypothesis that the engine guides."""
+_MARKER: Final = "unguided.txt"
+"""The file, in a worker's folder, with the error that has ended guidance in the middle of a run."""
+_PACKAGE: Final = "fuzzfarm.harness.engines.choices"
+_CALLED_BY_HYPOTHESIS: Final = tuple(
+    f"{_PACKAGE}.{name}" for name in ("provider", "outline", "internals")
+)
+_SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImplementedError)
+_OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
+_OWN: Final = re.compile(
+    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*|\.targets(\.\w+)?)?"
+)
+"""A pattern for the farm's own modules. It does not match the modules inside a target's package."""
+_MAX_CAUSE: Final = 120
+
+
+def version() -> str:
+    """Return the version of the installed Hypothesis."""
+    import hypothesis
+
+    return hypothesis.__version__
+
+
+def is_old() -> bool:
+    """Return whether the installed Hypothesis is older than `OLDEST`."""
+    return tuple(map(int, re.findall(r"\d+", version())[:2])) < OLDEST
+
+
+@functools.cache
+def problem(*, of_suite: bool) -> str:
+    """Return why the engine cannot guide this Hypothesis, and the fix; empty if it can."""
+    if is_old():
+        return f"fuzzfarm guides only Hypothesis {OLDEST[0]}.{OLDEST[1]} or newer; upgrade it"
+    try:
+        from fuzzfarm.harness.engines.choices import self_test
+
+        self_test.run(of_suite=of_suite)
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # Hypothesis's control exceptions are not of type Exception
+        traceback.print_exc()  # for the worker's log
+        return reason_of(error)
+    return ""
+
+
+def reason_of(error: BaseException) -> str:
+    """Return the cause and the fix for an error from a changed private name."""
+    cause = re.sub(r" \(/.*", "", f"{type(error).__name__}: {error}".partition("\n")[0])
+    return (
+        f"its internals have changed ({cause[:_MAX_CAUSE]}); "
+        "upgrade fuzzfarm or pin an earlier Hypothesis"
+    )
+
+
+def is_mismatch(error: BaseException) -> bool:
+    """Return whether an error of a test case arose between the engine and Hypothesis.
+
+    Such an error says nothing about the code under test, even if that code is further up the stack.
+    """
+    if not isinstance(error, _SYMPTOMS):
+        return False
+    modules = _modules(error)
+    if modules[-1:] == [f"{_PACKAGE}.cases"]:
+        return True
+    for module in reversed(modules):
+        if module in _CALLED_BY_HYPOTHESIS:
+            return True
+        if not _is_hypothesis(module):
+            break
+    is_ours = type(getattr(error, "obj", None)).__module__.startswith(_PACKAGE)
+    return any(map(_is_hypothesis, modules[-1:])) and (
+        is_ours or bool(_OUR_METHOD.match(str(error)))
+    )
+
+
+def involves_hypothesis(error: BaseException) -> bool:
+    """Return whether an error of the engine's own code may come from a changed private name."""
+    owner = getattr(error, "obj", None)
+    modules = [*_modules(error)[-1:], type(owner).__module__, str(getattr(owner, "__name__", ""))]
+    return is_mismatch(error) or any(map(_is_hypothesis, modules))
+
+
+def _modules(error: BaseException) -> list[str]:
+    frames = traceback.walk_tb(error.__traceback__)
+    return [str(frame.f_globals.get("__name__")) for frame, _ in frames]
+
+
+def _is_hypothesis(module: str) -> bool:
+    return module.partition(".")[0] == "hypothesis"
+
+
+worker_folder: pathlib.Path | None = None
+"""The folder of the guided worker that this process is, or None in any other process."""
+
+
+@unpatched
+def give_up(error: BaseException) -> NoReturn:
+    """End guidance after an error from a changed private name.
+
+    A worker exits, to be replaced by an unguided one. Any other process raises MissingError, so
+    that its input neither passes nor fails.
+    """
+    reason = reason_of(error)
+    if worker_folder is None:
+        raise MissingError(f"Hypothesis {version()} cannot replay the input: {reason}") from error
+    traceback.print_exception(error)  # for the worker's log
+    (worker_folder / _MARKER).write_text(reason, encoding="utf-8", errors="replace")
+    last_input.forget(worker_folder)
+    os._exit(last_input.REPLACED)
+
+
+def earlier_problem(folder: pathlib.Path) -> str:
+    """Return why an earlier worker in this folder gave up guidance; empty if none did."""
+    marker = folder / _MARKER
+    return marker.read_text(encoding="utf-8") if marker.is_file() else ""
+
+
+def require_choices(stored: bytes) -> None:
+    """Raise MissingError if a test case needs the version of Hypothesis that generated it."""
+    if bound := bound_of(stored):
+        raise MissingError(
+            f"this test case was found without guidance, and only Hypothesis {bound.version} "
+            f"can replay it in that way; {version()} is installed"
+        )
+
+
+def pass_over_own_modules() -> None:
+    """Stop Hypothesis from drawing constants from the farm's code, which it mistakes for user code
+    in a source checkout.
+    """
+    providers = sys.modules.get("hypothesis.internal.conjecture.providers")
+    seen = getattr(providers, "_seen_modules", None)
+    if isinstance(seen, set):
+        modules = list(sys.modules.items())
+        seen.update(id(module) for name, module in modules if _OWN.fullmatch(name))

@@ -1,0 +1,169 @@
+"""A test of the guided path against the installed Hypothesis, which takes a few milliseconds.
+
+It runs, records, mutates, replays, prints and shrinks test cases of two tiny tests. That detects a
+missing name, a changed signature and a changed behavior alike.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import mmap
+import random
+import warnings
+from typing import Any, Final
+
+from hypothesis import HealthCheck, Phase, example, given, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, rule
+
+from fuzzfarm.harness.engines.choices import cases, internals, printing, shrink
+from fuzzfarm.harness.engines.choices.explore import Explorer
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.provider import Recorder
+from fuzzfarm.harness.engines.choices.trees import tree_of
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.outlines import Outline
+from fuzzfarm.targets.pytest.calls import Call, Calls, Interceptor
+from fuzzfarm.targets.support.stored_choices import choices_to_bytes
+from fuzzfarm.targets.support.unpatched import Patches
+
+_CHOICES: Final = (7, 0.5, b"x", "b", True, True, False)
+_VALUE: Final = (7, 0.5, b"x", "b", [True])
+_STEPS: Final = 4
+
+
+class MismatchError(Exception):
+    """Hypothesis does not behave as the engine expects."""
+
+
+class _PlantedError(Exception):
+    """The failure of the test that is shrunk."""
+
+
+def run(*, of_suite: bool) -> None:
+    """Raise an exception of any type unless the engine works with the installed Hypothesis."""
+    options = settings(
+        database=None,
+        deadline=None,
+        max_examples=1,
+        stateful_step_count=2,
+        phases=(Phase.explicit, Phase.generate),
+        suppress_health_check=list(HealthCheck),
+    )
+    with warnings.catch_warnings(), internals.without_traces():
+        warnings.simplefilter("ignore")
+        _check_values(options)
+        _check_machine(options)
+        _check_shrinking(options)
+        if of_suite:
+            _check_interception(options)
+
+
+def _expect(holds: object, what: str) -> None:
+    if not holds:
+        raise MismatchError(f"{what} does not work")
+
+
+def _explorer(case: cases.Case, memory: mmap.mmap) -> Explorer:
+    def keep(error: BaseException, _data: object) -> None:
+        raise error
+
+    return Explorer(case, Feedback(), random.Random(0), keep, recorder=lambda: Recorder(memory, 1))
+
+
+def _check_values(options: settings) -> None:
+    seen: list[object] = []
+
+    @options
+    @given(st.data())
+    def test(data: st.DataObject) -> None:
+        number, real = data.draw(st.integers(0, 999)), data.draw(st.floats(0, 1))
+        raw, text = data.draw(st.binary()), internals.draw_text(data, "ab")
+        seen.append((number, real, raw, text, data.draw(st.lists(st.booleans()))))
+
+    case, memory = cases.of_test(test), mmap.mmap(-1, 1 << 16)
+    explorer = _explorer(case, memory)
+    data = internals.ConjectureData.for_choices(_CHOICES, observer=Recorder(memory, 1))
+    _expect(case.execute(data) is internals.Status.VALID and seen == [_VALUE], "replaying choices")
+    stored = choices_to_bytes(_CHOICES)
+    _expect(cases.stored(data) == stored == last_input.of(memory), "recording choices")
+    data.freeze()
+    explorer.attempt(tree_of(data).tokens)
+    _expect(seen == [_VALUE, _VALUE], "supplying choices")
+    explorer.attempt(())
+    for _ in range(_STEPS):
+        explorer.step()
+    lines: list[object] = []
+    case.tell(stored, lines.append)
+    _expect("b'x'" in str(lines[:-1]), "printing a test case")
+    _expect(isinstance(lines[-1], Outline) and lines[-1].lists, "finding the items of a list")
+    overrun = case.execute(internals.ConjectureData.for_choices(_CHOICES[:1]))
+    _expect(overrun is internals.Status.OVERRUN, "ending a test case")
+
+
+def _check_machine(options: settings) -> None:
+    class Counter(RuleBasedStateMachine):
+        total = 0
+
+        @rule(amount=st.integers(0, 9))
+        def add(self, amount: int) -> None:
+            self.total += amount
+
+    case = cases.of_test(get_state_machine_test(Counter, settings=options))
+    case.own_process()
+    _expect(case.rules == {"add"}, "listing the rules of a state machine")
+    explorer = _explorer(case, mmap.mmap(-1, 1 << 16))
+    data = explorer.attempt(())
+    _expect(data and explorer.pool.has_seen(("step", "add")), "following a state machine")
+    lines: list[Any] = []
+    case.narrate(data.choices if data else (), lines.append)
+    _expect(lines[-1].steps and next(iter(lines[-1].spare)), "finding the steps of a state machine")
+
+
+class _Keeper:
+    def mark_of(self, error: BaseException, /) -> str:
+        return type(error).__name__
+
+    def keep(self, _error: BaseException, _data: bytes, /) -> None:
+        return None
+
+
+def _check_shrinking(options: settings) -> None:
+    @options
+    @given(st.integers(0, 9))
+    def test(_number: int) -> None:
+        raise _PlantedError
+
+    case, start = cases.of_test(test), choices_to_bytes((1,))
+    best = shrink.shrink(case, _Keeper(), _PlantedError.__name__, start, lambda: False)
+    _expect(best == choices_to_bytes((0,)), "shrinking")
+
+
+def _check_interception(options: settings) -> None:
+    seen: list[int] = []
+    lines: list[object] = []
+
+    @options
+    @example(number=1)
+    @given(number=st.integers(0, 9))
+    def test(fixture: int, number: int) -> None:
+        seen.append(fixture + number)
+
+    def body(call: Call) -> None:
+        with printing.examples(call.state, lines.append):
+            cases.Case(call.state).replay((2,))
+        internals.database_of(call.state)
+        lines.append(internals.parts_of(call.state).named)
+
+    interceptor = Interceptor(Patches())
+    with contextlib.closing(interceptor):
+        interceptor.install()
+        interceptor.calls = Calls(lambda _: None, lambda _: False, is_plain=False)
+        test(fixture=0)
+        interceptor.calls = Calls(body, lambda _: True, is_plain=False)
+        test(fixture=10)
+    _expect(seen == [11, 12], "replacing Hypothesis's engine")
+    _expect(lines == ["@example(number=2)", {"fixture": 10}], "reading a test's arguments")
+    _expect(printing.reproduce_failure((2,)), "encoding a failure")
+    for name in internals.TABLE_BUILDERS:
+        _expect(callable(getattr(internals.charmap, name)), "caching Unicode tables")

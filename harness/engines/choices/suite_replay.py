@@ -1,0 +1,116 @@
+"""Replays single test cases of a pytest suite, each by running its test through pytest."""
+
+from __future__ import annotations
+
+import abc
+import signal
+from collections.abc import Callable
+
+from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.pytest.stored import choices_of, label_of, test_of
+from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.support.stored_choices import bound_of
+from fuzzfarm.targets.support.unpatched import unpatched
+
+
+class Replays(abc.ABC):
+    """A runner of a suite's test cases, with the interface of `cases.Case`.
+
+    It ignores an input that does not name a test of the suite.
+    """
+
+    def __init__(self, suite: TestSuite) -> None:
+        self.suite = suite
+
+    @abc.abstractmethod
+    def require(self, choices: bytes) -> None:
+        """Raise MissingError if the installed Hypothesis cannot replay the test case."""
+
+    @abc.abstractmethod
+    def replay(self, call: Call, choices: bytes, emit: Callable[[object], None] | None) -> None:
+        """Run a test case of this call, and pass `emit` its decorators and its arguments."""
+
+    def run(self, stored: bytes, _subject: object) -> None:
+        """Run the test case that is serialized in `stored`. The test's exceptions propagate."""
+        self._once(stored, None)
+
+    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+        """Run the test case in `stored`.
+
+        Pass the callback the decorators that reproduce it in plain Hypothesis, and its arguments or
+        steps.
+        """
+        # The callback writes a file while the test's patches are active.
+        self._once(stored, unpatched(emit))
+
+    def _once(self, stored: bytes, emit: Callable[[object], None] | None) -> None:
+        test, choices = test_of(stored), stored.partition(b"\0")[2]
+        if test is None or test not in self.suite.tests:
+            return
+        if choices:
+            self.require(choices)
+        if choices_of(stored) is None and bound_of(choices) is None:
+            choices = b""
+        label, is_plain = label_of(stored), self.suite.is_plain(test)
+        raised: BaseException | None = None
+        reached = False
+
+        def body(call: Call) -> None:
+            nonlocal raised, reached
+            if not choices and is_plain and not label:  # the code around the calls failed
+                run_unwatched(call)
+            elif call.label == label:  # a test case of `just` or `none` has no choices
+                reached = True
+                if emit is not None:
+                    emit(test)
+                    if label:
+                        emit(f"# for the call of {label} in this test:")
+                try:
+                    self.replay(call, choices, emit)
+                except BaseException as error:  # pytest must not catch and report it
+                    raised = error
+
+        ended = self.suite.turn(test, body, None, lambda _: not choices and not label)
+        if label and not reached:
+            ended = self._after_earlier_calls(test, label, body)
+        # The code around an inner call may rely on all the test cases that were not run.
+        error = raised or (None if label and ended.in_call else ended.error)
+        if error is not None:
+            raise error
+
+    def _after_earlier_calls(self, test: str, label: str, target: Callable[[Call], None]) -> Ended:
+        """Run a test that only reaches the call `label` if Hypothesis really runs the earlier ones.
+
+        An earlier call that fails the test is skipped in the next attempt.
+        """
+        failing: set[str] = set()
+        reached = False
+
+        def is_needed(other: str) -> bool:
+            return not reached and other != label and other not in failing
+
+        def body(call: Call) -> None:
+            nonlocal reached
+            if is_needed(call.label):
+                run_unwatched(call)
+            reached = reached or call.label == label
+            target(call)
+
+        while True:
+            ended = self.suite.turn(test, body, None, is_needed)
+            escaped = ended.calls.escaped(ended.error) if ended.calls else None
+            if reached or escaped is None or escaped in failing:
+                return ended
+            failing.add(escaped)
+
+
+def run_unwatched(call: Call) -> None:
+    """Run Hypothesis's own engine with the watchdog paused, because its many test cases together
+    may exceed the time limit for one.
+    """
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGVTALRM})
+    try:
+        call.run_as_usual()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)

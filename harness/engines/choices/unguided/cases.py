@@ -1,0 +1,279 @@
+"""Stores and replays single test cases through an example database.
+
+Hypothesis saves a failing test case in the database that its settings name, and replays what it
+finds there. The farm supplies that database, so it needs to know nothing about the values.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import functools
+import io
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Final, NamedTuple
+
+from hypothesis import Phase, Verbosity, given, reject
+from hypothesis import strategies as st
+from hypothesis.database import ExampleDatabase
+from hypothesis.errors import HypothesisException
+
+from fuzzfarm.harness.engines.choices import guidance
+from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
+from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.stored_choices import (
+    Bound,
+    bound_of,
+    choices_from_bytes,
+    choices_to_bytes,
+)
+from fuzzfarm.targets.support.unpatched import Patches
+
+Emit = Callable[[object], None]
+GENERATING: Final = (Phase.reuse, Phase.generate, Phase.shrink)
+"""The phases of a round. The first one only reveals the test's key in the database."""
+
+
+class Stop(BaseException):
+    """The signal that ends Hypothesis's engine. Hypothesis does not take it for a failure."""
+
+
+class FailedError(Exception):
+    """The exception by which Hypothesis learns that a test case is to be saved and shrunk."""
+
+
+class Database(ExampleDatabase):
+    """An example database for one call, which offers `values` and passes on what is saved."""
+
+    def __init__(self, on_save: Callable[[bytes], None], values: Iterable[bytes] = ()) -> None:
+        super().__init__()
+        self.key: bytes | None = None
+        """The test's key. Hypothesis uses further keys for test cases that are not the best."""
+        self._on_save, self._values = on_save, list(values)
+
+    def fetch(self, key: bytes) -> Iterable[bytes]:
+        """Return the values if this is the test's key, which is the first that is asked for."""
+        self.key = key if self.key is None else self.key
+        return self._values if key == self.key else []
+
+    def save(self, key: bytes, value: bytes) -> None:
+        """Pass on a value that is saved under the test's key."""
+        if key == self.key:
+            self._on_save(bytes(value))
+
+    def delete(self, key: bytes, value: bytes) -> None:
+        """Do nothing, because the farm decides itself what it keeps."""
+
+
+class Seeded(NamedTuple):
+    """A test case as its position in a round, which is known before the test case runs."""
+
+    seed: int
+    max_examples: int
+    position: int
+
+    def encoded(self) -> bytes:
+        """Return the bytes to store."""
+        return Bound(guidance.version(), b"%d %d %d" % self, is_seed=True).encoded()
+
+
+@functools.cache
+def has_usual_format() -> bool:
+    """Return whether Hypothesis's database holds the choices that the guided engine stores."""
+    if guidance.is_old():
+        return False
+    guidance.pass_over_own_modules()
+    values = st.tuples(st.integers(300, 999), st.floats(1, 2), st.binary(min_size=1), st.booleans())
+
+    def probe(_value: object) -> None:
+        raise FailedError
+
+    saved: list[bytes] = []
+    expected = choices_to_bytes((301, 1.5, b"x", True))
+    decorator, seen = given(values), []
+
+    def body(*arguments: Any, **named: Any) -> None:
+        seen.extend((*arguments, *named.values()))
+        raise Stop
+
+    with contextlib.suppress(Stop, HypothesisException):
+        call = GivenCall(decorator(probe), decorator, (), {})
+        call.run(body, 0, phases=[Phase.reuse], database=Database(saved.append, [expected]))
+    return seen == [(301, 1.5, b"x", True)]
+
+
+def stored_of(value: bytes) -> bytes:
+    """Return the bytes to store for a value from Hypothesis's database."""
+    return value if has_usual_format() else Bound(guidance.version(), value).encoded()
+
+
+def value_of(stored: bytes) -> bytes | Seeded | None:
+    """Return the database value or the position of a stored test case; None if it is invalid.
+
+    Raise MissingError if the installed Hypothesis cannot replay it.
+    """
+    bound, installed = bound_of(stored), guidance.version()
+    if bound is None and has_usual_format():
+        return None if choices_from_bytes(stored) is None else stored
+    if bound is None or bound.version != installed:
+        needed = f"Hypothesis {bound.version}" if bound else "a Hypothesis that fuzzfarm can guide"
+        raise MissingError(
+            f"Hypothesis {installed} cannot replay this test case, which is stored in another "
+            f"format; install {needed}"
+        )
+    if not bound.is_seed:
+        return bound.payload
+    try:
+        return Seeded(*map(int, bound.payload.split()))
+    except (TypeError, ValueError):
+        return None
+
+
+class Body:
+    """Runs the bodies of tests, and separates their failures from Hypothesis's own signals."""
+
+    def __init__(self, patches: Patches | None = None) -> None:
+        self._patches = patches
+        self.skipped = ""
+        """The reason for the most recent skip."""
+
+    def failure(self, test: Any, arguments: Any, named: Any) -> BaseException | None:
+        """Run one test case and return its failure. A rejected test case raises an exception."""
+        try:
+            with self._patches.applied() if self._patches else contextlib.nullcontext():
+                test(*arguments, **named)
+            if uncaught_errors.noted:
+                uncaught_errors.raise_first()
+        except _skips() as skip:
+            self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
+        except BaseException as error:  # every other exception from the test is a finding
+            if _is_signal(error):
+                raise
+            return error
+        else:
+            return None
+        return reject()
+
+
+def _skips() -> tuple[type[BaseException], ...]:
+    unittest, pytest = sys.modules.get("unittest"), sys.modules.get("pytest")
+    found = [unittest.SkipTest] if unittest else []
+    return (*found, pytest.skip.Exception, pytest.xfail.Exception) if pytest else tuple(found)
+
+
+def _is_signal(error: BaseException) -> bool:
+    """Return whether Hypothesis has raised the error to end a test case."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(_is_signal, error.exceptions))
+    return type(error).__module__.partition(".")[0] == "hypothesis"
+
+
+class _Replay:
+    """One replay, which runs test cases up to the wanted one and then stops Hypothesis."""
+
+    def __init__(self, call: GivenCall, body: Body, position: int, emit: Emit | None) -> None:
+        self._call, self._body, self._position, self._emit = call, body, position, emit
+        self.count = 0
+        self.error: BaseException | None = None
+        self._is_inside = False
+        self._heading: object = ""
+
+    def run(self, number: int, **options: Any) -> None:
+        verbosity = Verbosity.quiet if self._emit is None else Verbosity.debug
+        with _reports(self._report), contextlib.suppress(Stop):
+            self._call.run(self._execute, number, verbosity=verbosity, **options)
+
+    def _report(self, line: object) -> None:
+        """Emit the lines of the wanted test case. Its arguments come just before its body."""
+        if self._is_inside and self._emit is not None:
+            self._emit(line)
+        self._heading = line
+
+    def _execute(self, *arguments: Any, **named: Any) -> None:
+        self.count += 1
+        if self.count > self._position:
+            raise Stop
+        self._is_inside = self.count == self._position
+        self._report(self._heading)
+        try:
+            error = self._body.failure(self._call.test, arguments, named)
+        finally:
+            self._is_inside = False
+        if self.count == self._position:
+            self.error = error
+            raise Stop
+
+
+@contextlib.contextmanager
+def _reports(emit: Emit) -> Iterator[None]:
+    """Pass Hypothesis's output to a function. Its hook for that is not documented."""
+    with_reporter = getattr(sys.modules.get("hypothesis.reporting"), "with_reporter", None)
+    with with_reporter(emit) if with_reporter else contextlib.redirect_stdout(_Lines(emit)):
+        yield
+
+
+class _Lines(io.TextIOBase):
+    def __init__(self, emit: Emit) -> None:
+        self._emit = emit
+
+    def write(self, text: str) -> int:
+        if text.strip():
+            self._emit(text)
+        return len(text)
+
+
+def replay(call: GivenCall, body: Body, value: bytes, emit: Emit | None = None) -> bool:
+    """Run the test case in a database value, and raise its failure.
+
+    Return whether the test case has reached the test. `emit` receives its arguments or steps.
+    """
+    saved: list[bytes] = []
+    once = _Replay(call, body, 1, emit)
+    try:
+        once.run(0, phases=[Phase.reuse], database=Database(saved.append, [value]))
+    except HypothesisException:
+        if saved and not once.count:  # a strategy was used wrongly
+            raise
+    except _skips():
+        return bool(once.count)
+    # Hypothesis extends a test case that runs out of choices. The result is another test case.
+    sizes = [len(choices_from_bytes(it) or ()) for it in (value, *saved[:1])]
+    if once.error is not None and not (has_usual_format() and sizes[-1] > sizes[0]):
+        raise once.error
+    return bool(once.count)
+
+
+def replay_stored(call: GivenCall, body: Body, stored: bytes, emit: Emit | None) -> None:
+    """Run a stored test case, and raise its failure. Ignore bytes that are not a test case.
+
+    Raise MissingError if it cannot be replayed, so that its crash does not count as fixed.
+    """
+    value = value_of(stored)
+    guidance.pass_over_own_modules()
+    if isinstance(value, Seeded):
+        once = _Replay(call, body, value.position, emit)
+        with contextlib.suppress(HypothesisException):
+            database = Database(lambda _: None)
+            once.run(
+                value.seed, phases=GENERATING, max_examples=value.max_examples, database=database
+            )
+        # A change to the code can change what a seed generates, so a pass proves nothing.
+        raise MissingError(
+            "the input neither passed nor failed: it is a random seed, and the test case that "
+            f"Hypothesis {guidance.version()} generates from it does not end the process"
+        )
+    if value is not None and not replay(call, body, value, emit) and emit is not None:
+        raise MissingError(
+            f"the input neither passed nor failed: Hypothesis {guidance.version()} did not run it"
+        )
+
+
+def reproduce_failure(stored: bytes) -> str:
+    """Return the decorator that replays a test case in plain Hypothesis; empty for a seed."""
+    value = value_of(stored)
+    if not isinstance(value, bytes):
+        return ""
+    blob = base64.b64encode(b"\0" + value)
+    return f"@reproduce_failure({guidance.version()!r}, {blob!r})"

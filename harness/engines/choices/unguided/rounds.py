@@ -1,0 +1,300 @@
+"""Fuzzes a test in rounds, each of which is one run of Hypothesis's engine with a new seed.
+
+Hypothesis sees only the first new failure of a round, and shrinks it. Known failures are counted
+and hidden from it, so the search goes on behind them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import pathlib
+import random
+import time
+from typing import Any, Final
+
+from hypothesis import Verbosity
+from hypothesis.errors import Flaky, HypothesisException, Unsatisfiable
+
+from fuzzfarm.harness.engines.choices import guidance
+from fuzzfarm.harness.engines.choices.unguided import cases
+from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
+from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, Stop
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.clock import now_s
+from fuzzfarm.harness.workers.failure_recorder import Keeper, let_go
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.unpatched import Patches, unpatched
+from fuzzfarm.targets.toolkit import deviations, remarks
+
+MAX_EXAMPLES: Final = 300
+"""The number of valid test cases in a full round."""
+ROUND_S: Final = 2.0
+"""The seconds after which a round ends early. A replay from a seed repeats the round."""
+MIN_EXAMPLES: Final = 10
+"""The number of test cases that a round runs however slow they are, as the first are trivial."""
+SHRINK_S: Final = 2.0
+"""The seconds for shrinking a new failure."""
+STEADY_PER_S: Final = 1000
+"""The number of executions that count as one second in a deterministic run."""
+REPORT_S: Final = 0.5
+MANY: Final = 200
+"""The number of test cases after which at least one should have been valid."""
+REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
+
+
+class Process:
+    """The counters, limits and reports that all tests of a worker share."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self.spec, self.channel, self.loaded = spec, channel, loaded
+        folder = pathlib.Path(spec.folder)
+        self.keeper = Keeper(channel, folder, loaded.own)
+        self.rng = random.Random(spec.seed)
+        self.executions = 0
+        self.is_stopping = False
+        self.untested: dict[str, int] = {}
+        self._memory = last_input.create(folder, loaded.check.max_size_bytes)
+        self._reported_s = 0.0
+        self._watch = Watch(
+            loaded.check.timeout_s,
+            lambda: self.executions,
+            Body.failure.__code__,
+            self._on_tick,
+            spec.known_hangs,
+        )
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the worker was asked to stop, or has done all its executions."""
+        return self.is_stopping or 0 <= self.spec.executions <= self.executions
+
+    def begin(self) -> None:
+        """Start the watchdog, apply the memory limit, and report that the worker is ready."""
+        guidance.pass_over_own_modules()
+        self._watch.start()
+        limits.limit_memory(self.loaded.check.memory_mib)
+        self.channel.say_ready()
+
+    def clock_s(self) -> float:
+        """Return the time. A deterministic run counts executions instead."""
+        return self.executions / STEADY_PER_S if self.spec.steady else now_s()
+
+    def record(self, data: bytes, executions: int = 1) -> None:
+        """Count an execution, and write its input where it survives a process crash."""
+        self.executions += executions
+        last_input.write(self._memory, data[: self.loaded.check.max_size_bytes])
+        count = self.executions.to_bytes(last_input.COUNT_AT, "little")
+        self._memory[last_input.COUNT_AT : last_input.HEADER_BYTES] = count
+        self._on_tick()  # the watchdog counts CPU time, so it rarely ticks if executions wait
+
+    @unpatched  # a timer calls it in the middle of a test case
+    def report(self) -> None:
+        """Send the statistics of this process to the supervisor."""
+        self._reported_s = time.monotonic()
+        progress = Progress(
+            executions=self.executions,
+            slowest_s=self._watch.slowest_s,
+            counts=self.keeper.take_counts(),
+            known_hangs=tuple(sorted(self._watch.known_hangs)),
+            sampled=0,
+            seen=0,
+            singletons=0,
+            silent=deviations.silent(),
+            note=remarks.told(),
+            untested=remarks.untested_counts() | self.untested,
+        )
+        self.channel.say(progress)
+
+    def _on_tick(self) -> None:
+        if now_s() - self._reported_s >= REPORT_S and not self.channel.busy:
+            self.report()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Found:
+    """A failure with its fingerprint and the input to store."""
+
+    error: BaseException
+    mark: str
+    data: bytes
+
+
+class Search:
+    """The search for one `@given` function.
+
+    `name` is the prefix of its stored test cases. With `takes_bytes`, the function's only argument
+    is stored instead of the test case.
+    """
+
+    def __init__(
+        self,
+        process: Process,
+        name: bytes = b"",
+        patches: Patches | None = None,
+        *,
+        takes_bytes: bool = False,
+    ) -> None:
+        self.process, self.name, self.takes_bytes = process, name, takes_bytes
+        self.body = Body(patches)
+        self.executions = 0
+        self.has_tested = False
+        """Whether any test case ran to its end or failed."""
+        self.inputs: dict[str, bytes] = {}
+        """The smallest input for each fingerprint."""
+
+    def keep(self, found: Found) -> None:
+        """Report a failure."""
+        if not self.name:  # in a user's suite, even a FarmError is a test failure
+            lifecycle.refuse(found.error, self.process.channel)
+        self.has_tested = True
+        self.inputs[found.mark] = found.data
+        self.process.keeper.keep(found.error, found.data)
+
+    def record(self, data: bytes) -> None:
+        """Count an execution of this input."""
+        self.executions += 1
+        self.process.record(data)
+
+    def replay(self, call: GivenCall, stored: bytes) -> Found | None:
+        """Run a stored test case and return its failure. Skip it if it cannot be replayed."""
+        try:
+            value = None if self.takes_bytes else cases.value_of(stored)
+        except MissingError:
+            return None
+        if not self.takes_bytes and not isinstance(value, bytes):
+            return None
+        self.record(self.name + stored)
+        error: BaseException | None = None
+        try:
+            if isinstance(value, bytes):
+                cases.replay(call, self.body, value)
+            else:
+                error = self.body.failure(call.test, (stored,), {})
+        except BaseException as raised:  # every exception from the test is a finding
+            error = raised
+        if error is None or self.process.keeper.is_blocked(error):
+            return None
+        return Found(error, self.process.keeper.mark_of(error), self.name + stored)
+
+    def round(
+        self, call: GivenCall, max_examples: int = MAX_EXAMPLES, *, keeps: bool = True
+    ) -> Found | None:
+        """Run one round, and return its new failure. Report that failure only with `keeps`.
+
+        Raise Hypothesis's exception if it rejects the test.
+        """
+        return _Round(self, call, max_examples, keeps).run()
+
+
+class _Round:
+    def __init__(self, search: Search, call: GivenCall, max_examples: int, keeps: bool) -> None:
+        self._search, self._process, self._call, self._keeps = search, search.process, call, keeps
+        self._position = Seeded(self._process.rng.getrandbits(32), max_examples, 0)
+        self._end_s = self._process.clock_s() + ROUND_S
+        self._database = Database(self._on_save)
+        self._mark: str | None = None
+        """The fingerprint of the failure that Hypothesis shrinks."""
+        self._latest: BaseException | None = None
+        """The failure of the latest test case, if Hypothesis was informed of it."""
+        self._argument = b""
+        self._is_stopped = False
+        self._saved: bytes | None = None
+        self._best: Found | None = None
+        self._best_value = b""
+
+    def run(self) -> Found | None:
+        try:
+            self._call.run(
+                self._execute,
+                self._position.seed,
+                phases=cases.GENERATING,
+                max_examples=self._position.max_examples,
+                database=self._database,
+                verbosity=Verbosity.quiet,
+            )
+        except (Stop, cases.FailedError, Flaky):
+            pass
+        except Unsatisfiable:
+            if not self._position.position:  # filters rejected each test case before the body ran
+                self._search.executions += self._position.max_examples
+                self._process.record(self._search.name, self._position.max_examples)
+        except Exception as error:
+            if self._saved is None or (
+                self._search.name and isinstance(error, HypothesisException)
+            ):
+                raise
+            if self._best is None:  # a strategy has failed, outside the test's body
+                self._search.record(self._search.name + cases.stored_of(self._saved))
+                self._adopt(error, self._saved)
+        if self._best is not None and self._keeps:
+            self._search.keep(self._best)
+            self._save_for_pytest()
+        return self._best
+
+    def _execute(self, *arguments: Any, **named: Any) -> None:
+        search, process = self._search, self._process
+        self._latest = None
+        if self._is_over():
+            self._is_stopped = True
+            raise Stop
+        self._position = self._position._replace(position=self._position.position + 1)
+        if search.takes_bytes:
+            (drawn,) = (*arguments, *named.values())
+            self._argument = drawn[: process.loaded.check.max_size_bytes]
+        search.record(self._argument if search.takes_bytes else self._seeded())
+        error = search.body.failure(self._call.test, arguments, named)
+        search.has_tested = True
+        if error is None or process.keeper.is_blocked(error):
+            return
+        let_go(error)
+        mark = process.keeper.mark_of(error)
+        if self._mark is None and mark not in search.inputs:
+            self._mark, self._end_s = mark, process.clock_s() + SHRINK_S
+        if mark == self._mark:
+            self._latest = error
+            raise cases.FailedError
+        if mark in search.inputs:
+            process.keeper.keep(error, search.inputs[mark])  # this only counts the failure
+
+    def _seeded(self) -> bytes:
+        return self._search.name + self._position.encoded()
+
+    def _is_over(self) -> bool:
+        process = self._process
+        if self._mark is not None:
+            return process.is_stopping or process.clock_s() > self._end_s
+        is_late = self._position.position >= MIN_EXAMPLES and process.clock_s() > self._end_s
+        return is_late or process.is_over
+
+    def _on_save(self, value: bytes) -> None:
+        """Receive a failing test case that is simpler than all before it."""
+        if self._is_stopped:  # Hypothesis also saves the test case that was interrupted
+            return
+        self._saved = value
+        error, self._latest = self._latest, None
+        if error is not None:
+            is_first = self._best is None
+            found = self._adopt(error, value)
+            if is_first and self._keeps:  # the worker may be stopped while it shrinks
+                self._search.keep(found)
+
+    def _adopt(self, error: BaseException, value: bytes) -> Found:
+        search = self._search
+        data = self._argument if search.takes_bytes else search.name + cases.stored_of(value)
+        self._best = Found(error, self._process.keeper.mark_of(error), data)
+        self._best_value = value
+        return self._best
+
+    def _save_for_pytest(self) -> None:
+        """Save the failure in the test's own database, where plain pytest finds it."""
+        own, key = self._call.settings, self._database.key
+        if own is not None and own.database is not None and key is not None:
+            with contextlib.suppress(OSError):
+                own.database.save(key, self._best_value)

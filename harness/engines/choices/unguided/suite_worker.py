@@ -1,0 +1,233 @@
+"""The unguided worker for a pytest suite. A time slice is one round of each call in a test."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import signal
+import traceback
+from collections.abc import Iterable
+from typing import Final
+
+from hypothesis.errors import HypothesisException
+
+from fuzzfarm.harness.engines.choices import suite_order
+from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.suite_replay import run_unwatched
+from fuzzfarm.harness.engines.choices.unguided import rounds
+from fuzzfarm.harness.engines.choices.unguided.calls import given_call
+from fuzzfarm.harness.instrumentation import omissions
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, Over, Test
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.clock import now_s
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.pytest.stored import label_of, stored, test_of
+from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.support.unpatched import unpatched
+
+MOST_DOUBLINGS: Final = 5
+
+
+@dataclasses.dataclass(slots=True)
+class _Tested:
+    """The record of one test in this process."""
+
+    name: str
+    turns: int = 0
+    active_s: float = 0.0
+    searches: dict[str, rounds.Search] = dataclasses.field(default_factory=dict)
+    waiting: dict[str, list[bytes]] = dataclasses.field(default_factory=dict)
+    """The stored test cases to run first, by the label of their call."""
+    failing: set[str] = dataclasses.field(default_factory=set)
+    """The calls of a plain test whose failures fail the test."""
+    expected: set[str] = dataclasses.field(default_factory=set)
+    """The calls whose failure the test catches. They are left to Hypothesis."""
+    marks: set[str] = dataclasses.field(default_factory=set)
+    """The fingerprints of the failures outside test cases."""
+    compared: set[str] = dataclasses.field(default_factory=set)
+    """The fingerprints of the failures that were looked for in an ordinary run of the test."""
+    note: str = ""
+    meant: bool = False
+    """Whether the test is left out on purpose."""
+    over: bool = False
+
+    @property
+    def executions(self) -> int:
+        return sum(search.executions for search in self.searches.values())
+
+    @property
+    def has_tested(self) -> bool:
+        return bool(self.marks) or any(search.has_tested for search in self.searches.values())
+
+    def end(self, note: str, *, meant: bool) -> None:
+        self.note, self.meant, self.over = note, meant, True
+
+    def review(self, ended: Ended, *, is_plain: bool) -> None:
+        """Decide after a time slice whether the test gets another."""
+        labels = set(ended.calls.labels if ended.calls else ())
+        skipped = next((it.body.skipped for it in self.searches.values()), "")
+        if ended.reason:
+            self.end(ended.reason, meant=ended.meant)
+        elif labels and labels <= self.expected:
+            note = "expected to fail: the test catches the failure of its @given function"
+            self.end(note, meant=True)
+        elif self.searches:
+            if self.executions >= rounds.MANY and not self.has_tested:
+                rejected = "nothing was tested, because assume() or filter() rejected every case"
+                self.end(f"skipped: {skipped}" if skipped else rejected, meant=bool(skipped))
+        elif ended.error is not None:
+            if self.turns > 1:  # the first time, it may have been an explicit example
+                self.end("the test fails before its first test case", meant=False)
+        elif is_plain:
+            self.end("not fuzzed, because its main thread called no @given function", meant=True)
+        else:
+            self.end("Hypothesis ran no test cases for this test", meant=False)
+
+    def message(self) -> Test:
+        failures = self.marks.union(*(search.inputs for search in self.searches.values()))
+        return Test(
+            name=self.name,
+            executions=self.executions,
+            active_s=round(self.active_s, 3),
+            features=0,
+            failures=tuple(sorted(failures)),
+            note=self.note,
+            idle=self.over and not self.executions and not failures and not self.meant,
+        )
+
+
+class SuiteWorker:
+    """The state of a worker that runs rounds of all tests. It never changes the corpus."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded, suite: TestSuite) -> None:
+        self._suite, self._channel = suite, channel
+        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        deaths = suite_order.deaths(pathlib.Path(spec.folder))
+        self._process = rounds.Process(spec, channel, loaded)
+        names = suite_order.ordered(suite.tests, spec.job, deaths)
+        self._tests = {name: _Tested(name) for name in names}
+        for name, test in self._tests.items():
+            if deaths.get(name, 0) >= suite_order.DEATHS:
+                test.end(f"stopped after killing {deaths[name]} worker processes", meant=True)
+
+    def fuzz(self) -> None:
+        """Fuzz until SIGTERM arrives, the executions are done, or no test is left to run."""
+        process = self._process
+        signal.signal(signal.SIGTERM, self._stop)
+        process.begin()
+        for reason, names in self._suite.left_out.items():
+            omissions.report("test", names, reason)
+        self._sort(self._shelf.begin())
+        self._sort(item.data for item in self._shelf.first())
+        for test in self._tests.values():
+            self._channel.say(test.message())
+        last, chosen = None, self._next(None)
+        while chosen is not None and not process.is_over:
+            after = self._next(chosen)
+            self._run_slice(chosen, after.name if after else None)
+            self._sort(item.data for item in self._shelf.portion())
+            last, chosen = chosen, self._next(None) if after is None or after.over else after
+        ended = self._suite.close()
+        if last is not None:
+            self._keep(last, ended)
+            if not any(test.has_tested for test in self._tests.values()):
+                self._channel.say(last.message()._replace(idle=True))  # the run must not pass
+        if chosen is None:
+            self._channel.say(Over())
+        process.report()
+        os._exit(0)
+
+    @unpatched
+    def _stop(self, _number: int, _frame: object) -> None:
+        """Stop after the current test case, so that fixtures are torn down."""
+        if self._process.is_stopping:
+            os._exit(0)
+        self._process.is_stopping = True
+
+    def _sort(self, inputs: Iterable[bytes]) -> None:
+        for data in inputs:
+            if test := self._tests.get(test_of(data) or ""):
+                test.waiting.setdefault(label_of(data), []).append(data.partition(b"\0")[2])
+
+    def _next(self, now: _Tested | None) -> _Tested | None:
+        """Return the test that has had the least time, other than `now` if there is one."""
+        waiting = (test for test in self._tests.values() if not test.over and test is not now)
+        is_steady = self._process.spec.steady
+        return min(waiting, key=lambda it: it.turns if is_steady else it.active_s, default=now)
+
+    def _run_slice(self, test: _Tested, after: str | None) -> None:
+        began_s, is_plain = now_s(), self._suite.is_plain(test.name)
+        held: tuple[str, rounds.Found] | None = None
+
+        def body(call: Call) -> None:
+            nonlocal held
+            if call.label in test.expected:
+                run_unwatched(call)
+            elif held is None:
+                # A plain test may expect the failure, so the first one is raised to the test.
+                keeps = not is_plain or call.label in test.failing
+                found = self._explore(test, call, keeps=keeps)
+                if found is not None and not keeps:
+                    held = call.label, found
+                    raise found.error
+
+        self._process.record(stored(test.name, b""), 0)  # the fixtures may kill the process
+        ended = self._suite.turn(test.name, body, after, lambda _: test.turns == 0)
+        if held is not None and ended.error is not None and ended.in_call:
+            test.failing.add(held[0])
+            test.searches[held[0]].keep(held[1])
+        elif held is not None:
+            test.expected.add(held[0])
+        elif is_plain and ended.error is not None and ended.in_call:
+            self._compare(test, ended.error, after)
+        else:
+            self._keep(test, ended)
+        test.turns += 1
+        test.active_s += now_s() - began_s
+        test.review(ended, is_plain=is_plain)
+        self._channel.say(test.message())
+
+    def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.Found | None:
+        if call.label not in test.searches:
+            name = stored(test.name, b"", call.label)
+            test.searches[call.label] = rounds.Search(self._process, name, self._suite.patches)
+        search, waiting = test.searches[call.label], test.waiting.get(call.label, [])
+        size = min(rounds.MIN_EXAMPLES << min(test.turns, MOST_DOUBLINGS), rounds.MAX_EXAMPLES)
+        try:
+            given = given_call(call)
+            end_s = self._process.clock_s() + rounds.ROUND_S
+            while waiting and self._process.clock_s() < end_s and not self._process.is_stopping:
+                if found := search.replay(given, waiting.pop()):
+                    if not keeps:
+                        return found
+                    search.keep(found)
+            return search.round(given, size, keeps=keeps)
+        except HypothesisException:  # the test is written wrongly, which pytest reports
+            raise
+        except Exception:  # our own bug, which pytest would report as a test failure
+            self._channel.say(Broke(traceback.format_exc()))
+            os._exit(lifecycle.BROKE)
+
+    def _compare(self, test: _Tested, error: BaseException, after: str | None) -> None:
+        """Record a failure of the code around the calls if an ordinary run fails like that, too."""
+        mark_of = self._process.keeper.mark_of
+        mark = mark_of(error)
+        if mark not in test.compared:
+            test.compared.add(mark)
+            usual = self._suite.turn(test.name, run_unwatched, after, lambda _: True)
+            if usual.error is not None and mark_of(usual.error) == mark:
+                self._keep(test, usual)
+
+    def _keep(self, test: _Tested, ended: Ended) -> None:
+        """Record a failure that happened outside test cases."""
+        keeper = self._process.keeper
+        if ended.error is not None and not keeper.is_blocked(ended.error):
+            test = self._tests.get(ended.test, test)
+            keeper.keep(ended.error, stored(test.name, b""))
+            test.marks.add(keeper.mark_of(ended.error))
+            self._channel.say(test.message())

@@ -1,0 +1,89 @@
+"""The unguided worker for one `Property`, `Machine`, or `Fuzz` check that has a strategy."""
+
+from __future__ import annotations
+
+import os
+import signal
+from collections.abc import Callable, Iterable
+from typing import Any
+
+import hypothesis
+from hypothesis import strategies as st
+from hypothesis.errors import HypothesisException
+
+from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.unguided import calls, cases, rounds
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import hypothesis_tests
+from fuzzfarm.targets.toolkit.kinds import Machine, Property
+
+
+class OfCheck:
+    """A runner of the test cases of a `Property` or `Machine`; see `loading.Tells`."""
+
+    def __init__(self, check: Property | Machine, subject: object, where: str) -> None:
+        calls.wrap_given()
+        self.call = calls.call_of(hypothesis_tests.public_test_of(check, subject, where))
+
+    def run(self, stored: bytes, _subject: object) -> None:
+        """Run the test case in `stored`. The test's exceptions propagate."""
+        cases.replay_stored(self.call, cases.Body(), stored, None)
+
+    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+        """Run the test case in `stored`, and pass the callback its arguments or steps."""
+        cases.replay_stored(self.call, cases.Body(), stored, emit)
+
+
+def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
+    check = loaded.check
+    if isinstance(loaded.case, OfCheck):
+        return loaded.case.call
+    if isinstance(check, Property | Machine):  # an earlier worker has given up guidance
+        return OfCheck(check, loaded.adapter, spec.job).call
+
+    def test(value: bytes) -> None:
+        loaded.run(value[: check.max_size_bytes], loaded.adapter)
+
+    structured: Any = hypothesis_tests.strategy_of(loaded.inputs.strategy or "")
+    decorator = hypothesis.given(st.one_of(st.binary(max_size=check.max_size_bytes), structured))
+    return calls.GivenCall(decorator(test), decorator, (), {})
+
+
+class CheckWorker:
+    """The state of a worker that runs rounds of one check. It never changes the corpus."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self._call = _call_of(spec, loaded)
+        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        self._process = rounds.Process(spec, channel, loaded)
+        self._search = rounds.Search(self._process, takes_bytes=loaded.case is None)
+
+    def fuzz(self) -> None:
+        """Fuzz until SIGTERM arrives or `Spec.executions` executions are done."""
+        process, search = self._process, self._search
+        signal.signal(signal.SIGTERM, self._leave)
+        process.begin()
+        self._replay(self._shelf.begin())
+        self._replay(item.data for item in self._shelf.first())
+        while not process.is_over:
+            try:
+                search.round(self._call)
+            except HypothesisException as error:
+                raise FarmError(f"{process.spec.job}: Hypothesis rejects it: {error}") from error
+            is_rejected = search.executions >= rounds.MANY and not search.has_tested
+            process.untested = {rounds.REJECTED: search.executions} if is_rejected else {}
+            self._replay(item.data for item in self._shelf.portion())
+        self._leave()
+
+    def _replay(self, inputs: Iterable[bytes]) -> None:
+        for data in inputs:
+            if found := self._search.replay(self._call, data):
+                self._search.keep(found)
+
+    def _leave(self, *_signal: object) -> None:
+        if not self._process.channel.busy:
+            self._process.report()
+        os._exit(0)
