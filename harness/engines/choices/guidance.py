@@ -23,9 +23,9 @@ OLDEST: Final = (6, 140)
 _MARKER: Final = "unguided.txt"
 """The file, in a worker's folder, with the error that has ended guidance in the middle of a run."""
 _PACKAGE: Final = "fuzzfarm.harness.engines.choices"
-_CALLED_BY_HYPOTHESIS: Final = tuple(
-    f"{_PACKAGE}.{name}" for name in ("provider", "outline", "internals")
-)
+_CALLED_BY_HYPOTHESIS: Final = (f"{_PACKAGE}.provider", f"{_PACKAGE}.internals")
+"""The modules below whose frames no code under test runs."""
+_CALLING_HYPOTHESIS: Final = (f"{_PACKAGE}.cases", f"{_PACKAGE}.outline")
 _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImplementedError)
 _OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
 _OWN: Final = re.compile(
@@ -60,7 +60,7 @@ def problem(*, of_suite: bool) -> str:
         raise
     except BaseException as error:  # Hypothesis's control exceptions are not of type Exception
         traceback.print_exc()  # for the worker's log
-        return reason_of(error)
+        return reason_of(error.__cause__ or error)
     return ""
 
 
@@ -81,7 +81,7 @@ def is_mismatch(error: BaseException) -> bool:
     if not isinstance(error, _SYMPTOMS):
         return False
     modules = _modules(error)
-    if modules[-1:] == [f"{_PACKAGE}.cases"]:
+    if modules and modules[-1] in _CALLING_HYPOTHESIS:
         return True
     for module in reversed(modules):
         if module in _CALLED_BY_HYPOTHESIS:

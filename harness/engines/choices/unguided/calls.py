@@ -50,9 +50,9 @@ class GivenCall:
         return next(found, None)
 
     @property
-    def examples(self) -> dict[str, Any]:
-        """The attributes in which `@example` has stored the explicit examples."""
-        return {key: it for key, it in vars(self.function).items() if key in _marks_of_example()}
+    def has_examples(self) -> bool:
+        """Whether the function has explicit examples."""
+        return any(map(vars(self.function).get, _marks_of_example()))
 
     def run_as_usual(self) -> Any:
         """Make the call as the test did."""
@@ -80,7 +80,8 @@ class GivenCall:
             **options,
         )
         fresh = chosen(seed(number)(self.decorator(wrapper)))
-        vars(fresh).update(self.examples)
+        # This adds what later decorators have set, such as the explicit examples.
+        vars(fresh).update(vars(self.function) | vars(fresh))
         fresh(*self.arguments, **self.named)
 
 
@@ -198,7 +199,7 @@ class PublicInterceptor(Interceptor):
 
         label, own = calls.labels[-1], call.settings
         phases = set(Phase if own is None else own.phases)
-        if call.examples and Phase.explicit in phases and calls.explicit(label):
+        if call.has_examples and Phase.explicit in phases and calls.explicit(label):
             call.run(call.test, 0, phases=[Phase.explicit], database=None)
         if not phases & {Phase.reuse, Phase.generate}:
             call.run_as_usual()

@@ -191,7 +191,7 @@ class _Replay:
             self._emit(line)
         self._heading = line
 
-    def _execute(self, *arguments: Any, **named: Any) -> None:
+    def _execute(self, /, *arguments: Any, **named: Any) -> None:
         self.count += 1
         if self.count > self._position:
             raise Stop

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import inspect
 import pathlib
 import random
+import sys
 import time
+from types import CodeType
 from typing import Any, Final
 
 from hypothesis import Verbosity
@@ -49,6 +52,16 @@ MANY: Final = 200
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
+def _table_builders() -> list[CodeType]:
+    """Return the code that builds Hypothesis's Unicode tables, which is slow but not a hang.
+
+    The module is private, so the list may be empty.
+    """
+    module = sys.modules.get("hypothesis.internal.charmap")
+    functions = (inspect.unwrap(it) for it in vars(module).values() if callable(it)) if module else ()
+    return [it.__code__ for it in functions if inspect.isfunction(it)]
+
+
 class Process:
     """The counters, limits and reports that all tests of a worker share."""
 
@@ -68,6 +81,7 @@ class Process:
             Body.failure.__code__,
             self._on_tick,
             spec.known_hangs,
+            outside=_table_builders(),
         )
 
     @property
@@ -238,7 +252,7 @@ class _Round:
             self._save_for_pytest()
         return self._best
 
-    def _execute(self, *arguments: Any, **named: Any) -> None:
+    def _execute(self, /, *arguments: Any, **named: Any) -> None:
         search, process = self._search, self._process
         self._latest = None
         if self._is_over():
