@@ -156,6 +156,7 @@ __all__ = [
     "encode_failure",
     "nicerepr",
     "protect_unicode_tables",
+    "providers",
     "rules_of",
     "sort_key",
     "spare_random_states",
