@@ -47,6 +47,7 @@ class Heard:
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
+    has_lost_guidance: bool = False
 
     def note(self, job: str, event: Event) -> None:
         """Record an event if the summary needs it."""
@@ -61,6 +62,7 @@ class Heard:
             case AttemptBlocked() as attempt:
                 self.blocked.append((job, attempt))
             case LeftOut(kind=kind, names=names, reason=reason):
+                self.has_lost_guidance |= kind == "guidance"
                 self.omissions.add(kind, names, reason)
             case JobNotTested() as problem:
                 self.not_tested[job] = problem
@@ -87,7 +89,7 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
         if end.executions and heard.tests and not end.edges:
             continue  # a suite of scenarios, whose results are already listed
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
-        if job not in heard.not_tested:
+        if job not in heard.not_tested and (end.edges or not heard.has_lost_guidance):
             yield f"  {_more(end)}"
         if end.note:
             yield f"  {end.note}"

@@ -281,8 +281,8 @@ def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Pa
     done = farm.fuzz("run", "sums", "--engine", "choices", "--jobs", "1", "--executions", "300")
     assert done.code == 1, done.stdout + done.stderr
     assert_reported_once(farm, done)
-    found = {event["job"] for event in farm.said("CrashFound") if event["state"] == "confirmed"}
-    assert found == {f"sums:{check}@own" for check in ("value", "steps", "text")}
+    assert [record["state"] for record in farm.crashes.values()] == ["confirmed"] * 2
+    assert [event["crashes"] for event in farm.said("JobFinished")] == [1, 1, 1]
     assert all(event["executions"] >= 300 for event in farm.said("JobFinished"))
     assert "state.subtract(amount=" in done.stdout
 

@@ -1,4 +1,4 @@
-"""A test of the guided path against the installed Hypothesis, which takes a few milliseconds.
+"""A test of the guided path against the installed Hypothesis, which runs when a job is loaded.
 
 It runs, records, mutates, replays, prints and shrinks test cases of two tiny tests. That detects a
 missing name, a changed signature and a changed behavior alike.
@@ -29,7 +29,7 @@ from fuzzfarm.targets.support.unpatched import Patches
 
 _CHOICES: Final = (7, 0.5, b"x", "b", True, True, False)
 _VALUE: Final = (7, 0.5, b"x", "b", [True])
-_STEPS: Final = 4
+_STEPS: Final = 2
 
 
 class MismatchError(Exception):
@@ -149,6 +149,11 @@ def _check_interception(options: settings) -> None:
     def test(fixture: int, number: int) -> None:
         seen.append(fixture + number)
 
+    @options
+    @given(st.none())
+    def left_out(_nothing: None) -> None:
+        seen.append(0)
+
     def body(call: Call) -> None:
         with printing.examples(call.state, lines.append):
             cases.Case(call.state).replay((2,))
@@ -159,7 +164,7 @@ def _check_interception(options: settings) -> None:
     with contextlib.closing(interceptor):
         interceptor.install()
         interceptor.calls = Calls(lambda _: None, lambda _: False, is_plain=False)
-        test(fixture=0)
+        left_out()
         interceptor.calls = Calls(body, lambda _: True, is_plain=False)
         test(fixture=10)
     _expect(seen == [11, 12], "replacing Hypothesis's engine")

@@ -11,6 +11,7 @@ import contextlib
 import functools
 import io
 import sys
+import unittest
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, NamedTuple
 
@@ -22,6 +23,7 @@ from hypothesis.errors import HypothesisException
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
 from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.targets.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.stored_choices import (
     Bound,
@@ -87,20 +89,18 @@ def has_usual_format() -> bool:
     guidance.pass_over_own_modules()
     values = st.tuples(st.integers(300, 999), st.floats(1, 2), st.binary(min_size=1), st.booleans())
 
-    def probe(_value: object) -> None:
-        raise FailedError
+    seen: list[object] = []
 
-    saved: list[bytes] = []
-    expected = choices_to_bytes((301, 1.5, b"x", True))
-    decorator, seen = given(values), []
-
-    def body(*arguments: Any, **named: Any) -> None:
-        seen.extend((*arguments, *named.values()))
+    def probe(value: object) -> None:
+        seen.append(value)
         raise Stop
 
-    with contextlib.suppress(Stop, HypothesisException):
+    decorator = given(values)
+    database = Database(lambda _: None, [choices_to_bytes((301, 1.5, b"x", True))])
+    # Hypothesis skips a test if it cannot read the only value that it is to run.
+    with contextlib.suppress(Stop, HypothesisException, unittest.SkipTest):
         call = GivenCall(decorator(probe), decorator, (), {})
-        call.run(body, 0, phases=[Phase.reuse], database=Database(saved.append, [expected]))
+        call.run(probe, 0, phases=[Phase.reuse], database=database)
     return seen == [(301, 1.5, b"x", True)]
 
 
@@ -146,7 +146,7 @@ class Body:
                 test(*arguments, **named)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
-        except _skips() as skip:
+        except skips() as skip:
             self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
         except BaseException as error:  # every other exception from the test is a finding
             if _is_signal(error):
@@ -157,10 +157,10 @@ class Body:
         return reject()
 
 
-def _skips() -> tuple[type[BaseException], ...]:
-    unittest, pytest = sys.modules.get("unittest"), sys.modules.get("pytest")
-    found = [unittest.SkipTest] if unittest else []
-    return (*found, pytest.skip.Exception, pytest.xfail.Exception) if pytest else tuple(found)
+def skips() -> tuple[type[BaseException], ...]:
+    """Return the exception types that mean "skipped" or "expected failure"."""
+    pytest = sys.modules.get("pytest")
+    return unittest.SkipTest, *((pytest.skip.Exception, pytest.xfail.Exception) if pytest else ())
 
 
 def _is_signal(error: BaseException) -> bool:
@@ -228,16 +228,21 @@ def replay(call: GivenCall, body: Body, value: bytes, emit: Emit | None = None) 
     """Run the test case in a database value, and raise its failure.
 
     Return whether the test case has reached the test. `emit` receives its arguments or steps.
+    Raise MissingError if Hypothesis rejects the test.
     """
     saved: list[bytes] = []
     once = _Replay(call, body, 1, emit)
     try:
         once.run(0, phases=[Phase.reuse], database=Database(saved.append, [value]))
-    except HypothesisException:
-        if saved and not once.count:  # a strategy was used wrongly
-            raise
-    except _skips():
+    except skips():
         return bool(once.count)
+    except Exception as error:
+        if saved:  # a strategy has failed, outside the test's body
+            raise
+        raise MissingError(
+            f"Hypothesis {guidance.version()} cannot replay the input: "
+            f"{type(error).__name__}: {first_line(error)}"
+        ) from error
     # Hypothesis extends a test case that runs out of choices. The result is another test case.
     sizes = [len(choices_from_bytes(it) or ()) for it in (value, *saved[:1])]
     if once.error is not None and not (has_usual_format() and sizes[-1] > sizes[0]):

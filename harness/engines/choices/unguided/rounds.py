@@ -92,6 +92,7 @@ class Process:
     def begin(self) -> None:
         """Start the watchdog, apply the memory limit, and report that the worker is ready."""
         guidance.pass_over_own_modules()
+        cases.has_usual_format()  # this runs a test, which must not happen inside another
         self._watch.start()
         limits.limit_memory(self.loaded.check.memory_mib)
         self.channel.say_ready()
@@ -191,6 +192,8 @@ class Search:
                 cases.replay(call, self.body, value)
             else:
                 error = self.body.failure(call.test, (stored,), {})
+        except MissingError:
+            return None
         except BaseException as raised:  # every exception from the test is a finding
             error = raised
         if error is None or self.process.keeper.is_blocked(error):
@@ -235,7 +238,7 @@ class _Round:
             )
         except (Stop, cases.FailedError, Flaky):
             pass
-        except Unsatisfiable:
+        except (Unsatisfiable, *cases.skips()):
             if not self._position.position:  # filters rejected each test case before the body ran
                 self._search.executions += self._position.max_examples
                 self._process.record(self._search.name, self._position.max_examples)

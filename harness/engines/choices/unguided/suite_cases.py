@@ -24,5 +24,5 @@ class OfSuite(Replays):
         body = cases.Body(self.suite.patches)
         if choices:
             cases.replay_stored(given_call(call), body, choices, emit)
-        else:  # an explicit example, or a test case of `just` or `none`
+        elif cases.has_usual_format():  # an explicit example, or a test case of `just` or `none`
             cases.replay(given_call(call), body, choices, emit)
