@@ -26,6 +26,8 @@ _PACKAGE: Final = "fuzzfarm.harness.engines.choices"
 _CALLED_BY_HYPOTHESIS: Final = (f"{_PACKAGE}.provider", f"{_PACKAGE}.internals")
 """The modules below whose frames no code under test runs."""
 _CALLING_HYPOTHESIS: Final = (f"{_PACKAGE}.cases", f"{_PACKAGE}.outline")
+_READING_CHOICES: Final = (f"{_PACKAGE}.trees", f"{_PACKAGE}.values")
+"""The modules that read Hypothesis's records of spans and constraints between test cases."""
 _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImplementedError)
 _OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
 _OWN: Final = re.compile(
@@ -98,7 +100,8 @@ def involves_hypothesis(error: BaseException) -> bool:
     """Return whether an error of the engine's own code may come from a changed private name."""
     owner = getattr(error, "obj", None)
     modules = [*_modules(error)[-1:], type(owner).__module__, str(getattr(owner, "__name__", ""))]
-    return is_mismatch(error) or any(map(_is_hypothesis, modules))
+    has_misread = isinstance(error, _SYMPTOMS) and modules[0] in _READING_CHOICES
+    return has_misread or is_mismatch(error) or any(map(_is_hypothesis, modules))
 
 
 def _modules(error: BaseException) -> list[str]:

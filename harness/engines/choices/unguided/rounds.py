@@ -58,7 +58,9 @@ def _table_builders() -> list[CodeType]:
     The module is private, so the list may be empty.
     """
     module = sys.modules.get("hypothesis.internal.charmap")
-    functions = (inspect.unwrap(it) for it in vars(module).values() if callable(it)) if module else ()
+    functions = (
+        (inspect.unwrap(it) for it in vars(module).values() if callable(it)) if module else ()
+    )
     return [it.__code__ for it in functions if inspect.isfunction(it)]
 
 
