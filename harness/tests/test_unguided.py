@@ -140,6 +140,13 @@ TARGET = Target(
     },
 )
 """
+SETTINGS = """
+[tool.fuzzfarm]
+targets = ["mine"]
+
+[tool.pytest.ini_options]
+filterwarnings = ["error"]
+"""
 RUN_SUITE = ("run", "test_library.py", "--jobs", "1", "--executions", "600")
 
 
@@ -192,7 +199,7 @@ def project_in(folder: pathlib.Path) -> Farm:
         "test_fatal.py": FATAL,
         "mine/__init__.py": "",
         "mine/sums/__init__.py": TARGET,
-        "pyproject.toml": '[tool.fuzzfarm]\ntargets = ["mine"]\n',
+        "pyproject.toml": SETTINGS,
     }
     for name, text in files.items():
         (folder / name).write_text(text, encoding="utf-8")

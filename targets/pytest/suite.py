@@ -66,8 +66,8 @@ class TestSuite:
         return tuple(self._items)
 
     def intercept_with(self, interceptor: Interceptor) -> None:
-        """Use another interceptor of `@given` calls. Call this before `configure`."""
-        self._interceptor, self._watcher = interceptor, Watcher(interceptor)
+        """Use another interceptor of `@given` calls. Call this before any test is imported."""
+        self._interceptor = self._watcher.interceptor = interceptor
 
     def configure(self, ready: Callable[[], None]) -> None:
         """Load the project's pytest configuration. Raise FarmError if pytest rejects it.

@@ -44,7 +44,7 @@ class Watcher:
         self.deselected = 0
         self.begins: Callable[[Any], None] = lambda _config: None
         """A function that receives pytest's configuration before the project's code is imported."""
-        self._interceptor = interceptor
+        self.interceptor = interceptor
         self._ended = Ended()
         self._folders: list[str | None] = []
         """The working directory before and after the test function."""
@@ -55,7 +55,7 @@ class Watcher:
 
     def end(self) -> Ended:
         """Return how the test ended. Undo a change of directory that the test function left."""
-        self._interceptor.calls = None
+        self.interceptor.calls = None
         match self._folders:
             case [str(before), after] if before != after == _working_directory():
                 with contextlib.suppress(OSError):  # a fixture has removed it
@@ -87,9 +87,9 @@ class Watcher:
     def pytest_runtest_call(self) -> Iterator[None]:
         """Intercept the calls of the test function, but not those of its fixtures."""
         self._folders = [_working_directory()]
-        self._interceptor.calls = self._ended.calls
+        self.interceptor.calls = self._ended.calls
         yield
-        self._interceptor.calls = None
+        self.interceptor.calls = None
         self._folders.append(_working_directory())
 
     def pytest_runtest_makereport(self, call: Any) -> None:

@@ -5,7 +5,9 @@ This module imports no private name of Hypothesis, so it works with every releas
 
 from __future__ import annotations
 
+import contextlib
 import functools
+import importlib
 import os
 import pathlib
 import re
@@ -47,6 +49,12 @@ def version() -> str:
 def is_old() -> bool:
     """Return whether the installed Hypothesis is older than `OLDEST`."""
     return tuple(map(int, re.findall(r"\d+", version())[:2])) < OLDEST
+
+
+def import_engine() -> None:
+    """Import the modules that `problem` needs, so that pytest does not rewrite them later."""
+    with contextlib.suppress(Exception):  # `problem` reports it
+        importlib.import_module(f"{_PACKAGE}.{'unguided.calls' if is_old() else 'self_test'}")
 
 
 @functools.cache

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable
 from typing import TYPE_CHECKING, cast
 
 from fuzzfarm.harness.engines.choices import guidance
@@ -34,29 +33,31 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
 def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Collect a suite, and instrument the modules that it imports from its project."""
     suite: TestSuite = loaded.adapter
-    is_guided = not guidance.problem(of_suite=True)
-    replays: Callable[[TestSuite], Tells]
-    if is_guided:
-        from fuzzfarm.harness.engines.choices import suite_cases
-
-        replays = suite_cases.OfSuite
-    else:
-        from fuzzfarm.harness.engines.choices.unguided import calls
-        from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
-
-        replays = unguided_cases.OfSuite
-        suite.intercept_with(calls.PublicInterceptor(suite.patches))
+    guidance.import_engine()
 
     def ready() -> None:
         ownership.current = ownership.Project(str(suite.root), suite.installed())
         if request.on_project is not None:
             request.on_project(suite)
-        if request.instrumented and is_guided:
+        # Hypothesis warns about test cases that run before its pytest plugin is loaded.
+        if guidance.problem(of_suite=True):
+            from fuzzfarm.harness.engines.choices.unguided.calls import PublicInterceptor
+
+            suite.intercept_with(PublicInterceptor(suite.patches))
+        elif request.instrumented:
             import_hook.install_project(
                 suite.installed(), suite.is_own, request.rewrite, request.hooks
             )
 
     suite.configure(ready)
     suite.collect()
-    case = replays(suite)
+    case: Tells
+    if guidance.problem(of_suite=True):
+        from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
+
+        case = unguided_cases.OfSuite(suite)
+    else:
+        from fuzzfarm.harness.engines.choices import suite_cases
+
+        case = suite_cases.OfSuite(suite)
     return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)

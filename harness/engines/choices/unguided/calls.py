@@ -24,7 +24,8 @@ from fuzzfarm.targets.support.unpatched import Patches
 
 _take: Callable[[GivenCall], Any] | None = None
 """The function that receives each call of a wrapped `@given` function."""
-_GIVEN: Final = given
+GIVEN: Final = given
+"""Hypothesis's own decorator, which `wrap_given` replaces."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -113,7 +114,7 @@ def _marks() -> frozenset[str]:
 
 @functools.wraps(given)
 def _given(*strategies: Any, **named_strategies: Any) -> Callable[[Any], Any]:
-    decorator = _GIVEN(*strategies, **named_strategies)
+    decorator = GIVEN(*strategies, **named_strategies)
 
     def decorate(test: Any) -> Any:
         function = decorator(test)
@@ -140,7 +141,7 @@ def _given(*strategies: Any, **named_strategies: Any) -> Callable[[Any], Any]:
 def wrap_given() -> None:
     """Wrap `given` in all of Hypothesis's modules. This affects functions decorated later."""
     for name, module in list(sys.modules.items()):
-        if name.partition(".")[0] == hypothesis.__name__ and vars(module).get("given") is _GIVEN:
+        if name.partition(".")[0] == hypothesis.__name__ and vars(module).get("given") is GIVEN:
             vars(module)["given"] = _given
 
 
@@ -216,4 +217,4 @@ def given_call(call: Call) -> GivenCall:
     from fuzzfarm.harness.engines.choices.internals import parts_of
 
     parts = parts_of(call.state)
-    return GivenCall(parts.function, _GIVEN(**parts.strategies), parts.arguments, parts.named)
+    return GivenCall(parts.function, GIVEN(**parts.strategies), parts.arguments, parts.named)

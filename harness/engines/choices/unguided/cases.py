@@ -15,13 +15,13 @@ import unittest
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, NamedTuple
 
-from hypothesis import Phase, Verbosity, given, reject
+from hypothesis import Phase, Verbosity, reject
 from hypothesis import strategies as st
 from hypothesis.database import ExampleDatabase
 from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices import guidance
-from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
+from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
 from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
@@ -95,7 +95,7 @@ def has_usual_format() -> bool:
         seen.append(value)
         raise Stop
 
-    decorator = given(values)
+    decorator = GIVEN(values)
     database = Database(lambda _: None, [choices_to_bytes((301, 1.5, b"x", True))])
     # Hypothesis skips a test if it cannot read the only value that it is to run.
     with contextlib.suppress(Stop, HypothesisException, unittest.SkipTest):

@@ -7,7 +7,6 @@ import signal
 from collections.abc import Callable, Iterable
 from typing import Any
 
-import hypothesis
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
@@ -48,7 +47,7 @@ def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
         loaded.run(value[: check.max_size_bytes], loaded.adapter)
 
     structured: Any = hypothesis_tests.strategy_of(loaded.inputs.strategy or "")
-    decorator = hypothesis.given(st.one_of(st.binary(max_size=check.max_size_bytes), structured))
+    decorator = calls.GIVEN(st.one_of(st.binary(max_size=check.max_size_bytes), structured))
     return calls.GivenCall(decorator(test), decorator, (), {})
 
 
