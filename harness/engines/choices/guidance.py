@@ -43,7 +43,7 @@ def version() -> str:
     """Return the version of the installed Hypothesis."""
     import hypothesis
 
-    return hypothesis.__version__
+    return str(hypothesis.__version__)
 
 
 def is_old() -> bool:
@@ -142,17 +142,20 @@ def give_up(error: BaseException) -> NoReturn:
 
 
 def earlier_problem(folder: pathlib.Path) -> str:
-    """Return why an earlier worker in this folder gave up guidance; empty if none did."""
-    marker = folder / _MARKER
-    return marker.read_text(encoding="utf-8") if marker.is_file() else ""
+    """Return why an earlier worker of this job gave up guidance; empty if none did.
+
+    A job's workers that are not forked have sibling folders.
+    """
+    markers = folder.parent.glob(f"*/{_MARKER}")
+    return next((marker.read_text(encoding="utf-8") for marker in markers), "")
 
 
 def require_choices(stored: bytes) -> None:
     """Raise MissingError if a test case needs the version of Hypothesis that generated it."""
     if bound := bound_of(stored):
         raise MissingError(
-            f"this test case was found without guidance, and only Hypothesis {bound.version} "
-            f"can replay it in that way; {version()} is installed"
+            f"this test case was stored by Hypothesis {bound.version} without guidance, and "
+            "cannot be replayed with guidance; use the installation that found it"
         )
 
 

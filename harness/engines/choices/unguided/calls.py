@@ -24,7 +24,7 @@ from fuzzfarm.targets.support.unpatched import Patches
 
 _take: Callable[[GivenCall], Any] | None = None
 """The function that receives each call of a wrapped `@given` function."""
-GIVEN: Final = given
+GIVEN: Final[Callable[..., Any]] = given
 """Hypothesis's own decorator, which `wrap_given` replaces."""
 
 
@@ -114,10 +114,10 @@ def _marks() -> frozenset[str]:
 
 @functools.wraps(given)
 def _given(*strategies: Any, **named_strategies: Any) -> Callable[[Any], Any]:
-    decorator = GIVEN(*strategies, **named_strategies)
+    decorator: Callable[[Any], Any] = GIVEN(*strategies, **named_strategies)
 
     def decorate(test: Any) -> Any:
-        function = decorator(test)
+        function: Any = decorator(test)
         # `find` and `example()` use `given`, too. A function without a body was used wrongly.
         is_internal = str(getattr(test, "__module__", "")).startswith(
             ("hypothesis.core", "hypothesis.strategies")
@@ -130,9 +130,9 @@ def _given(*strategies: Any, **named_strategies: Any) -> Callable[[Any], Any]:
             call = GivenCall(function, decorator, arguments, named)
             return call.run_as_usual() if _take is None else _take(call)
 
-        vars(function)["__signature__"] = inspect.signature(function)
+        function.__signature__ = inspect.signature(function)
         # Other decorators and plugins set attributes that Hypothesis reads from its own function.
-        outer.__dict__ = vars(function)
+        outer.__dict__ = function.__dict__
         return outer
 
     return decorate

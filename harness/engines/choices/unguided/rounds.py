@@ -229,6 +229,7 @@ class _Round:
         self._best_value = b""
 
     def run(self) -> Found | None:
+        untested: tuple[type[BaseException], ...] = (Unsatisfiable, *cases.skips())
         try:
             self._call.run(
                 self._execute,
@@ -240,7 +241,7 @@ class _Round:
             )
         except (Stop, cases.FailedError, Flaky):
             pass
-        except (Unsatisfiable, *cases.skips()):
+        except untested:
             if not self._position.position:  # filters rejected each test case before the body ran
                 self._search.executions += self._position.max_examples
                 self._process.record(self._search.name, self._position.max_examples)
