@@ -86,7 +86,7 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
     yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
     for job, end in heard.finished.items():
-        if end.executions and heard.tests and not end.edges:
+        if end.executions and heard.tests and not end.edges and not heard.has_lost_guidance:
             continue  # a suite of scenarios, whose results are already listed
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
         if job not in heard.not_tested and (end.edges or not heard.has_lost_guidance):
