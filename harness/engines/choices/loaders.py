@@ -5,9 +5,10 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, cast
 
+from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import import_hook
-from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
+from fuzzfarm.harness.workers.loading import Loaded, LoadRequest, Tells
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.pytest.suite import TestSuite
@@ -16,28 +17,47 @@ if TYPE_CHECKING:
 
 def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the Hypothesis test of a `Property` or `Machine`."""
-    from fuzzfarm.harness.engines.choices.cases import case_of
+    check = cast("Property | Machine", loaded.check)
+    case: Tells
+    if guidance.problem(of_suite=False):
+        from fuzzfarm.harness.engines.choices.unguided.worker import OfCheck
 
-    case = case_of(cast("Property | Machine", loaded.check), loaded.adapter, request.where)
+        case = OfCheck(check, loaded.adapter, request.where)
+    else:
+        from fuzzfarm.harness.engines.choices.cases import case_of
+
+        case = case_of(check, loaded.adapter, request.where)
     return dataclasses.replace(loaded, run=case.run, case=case)
 
 
 def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Collect a suite, and instrument the modules that it imports from its project."""
-    from fuzzfarm.harness.engines.choices.suite_cases import OfSuite
-
     suite: TestSuite = loaded.adapter
+    guidance.import_engine()
 
     def ready() -> None:
         ownership.current = ownership.Project(str(suite.root), suite.installed())
         if request.on_project is not None:
             request.on_project(suite)
-        if request.instrumented:
+        # Hypothesis warns about test cases that run before its pytest plugin is loaded.
+        if guidance.problem(of_suite=True):
+            from fuzzfarm.harness.engines.choices.unguided.calls import PublicInterceptor
+
+            suite.intercept_with(PublicInterceptor(suite.patches))
+        elif request.instrumented:
             import_hook.install_project(
                 suite.installed(), suite.is_own, request.rewrite, request.hooks
             )
 
     suite.configure(ready)
     suite.collect()
-    case = OfSuite(suite)
+    case: Tells
+    if guidance.problem(of_suite=True):
+        from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
+
+        case = unguided_cases.OfSuite(suite)
+    else:
+        from fuzzfarm.harness.engines.choices import suite_cases
+
+        case = suite_cases.OfSuite(suite)
     return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)
