@@ -66,4 +66,4 @@ def _made(make: Callable[[], Any], where: str, reference: str) -> Any:
     except FarmError:
         raise
     except Exception as error:  # the user gets one line instead of a traceback
-        raise FarmError(f"{where}: {reference} raises {type(error).__name__}: {error}") from error
+        raise FarmError(f"{where}: {reference} raised {type(error).__name__}: {error}") from error
