@@ -15,6 +15,12 @@ inputs:
   with:
     description: Install these requirements in addition to the project. Separate them with spaces.
     default: ""
+  python-version:
+    description: "Run the project's code in this version of Python, such as `'3.12'`. By default, `.python-version` or the project's metadata decide."
+    default: ""
+  install:
+    description: Install the project with this shell command, which runs in an activated environment. By default, the action uses the environment of an earlier step, or detects how to install the project.
+    default: ""
   corpus:
     description: "Store the corpus here between runs: `cache`, `artifact`, `none`, a folder, or `s3://BUCKET/PREFIX`."
     default: cache
@@ -38,7 +44,7 @@ outputs:
     value: ${{ steps.farm.outputs.corpus }}
   code:
     description: The exit code of fuzzfarm. docs/cli.md lists the codes.
-    value: ${{ steps.farm.outputs.code }}
+    value: ${{ steps.farm.outputs.code || steps.lookup.outputs.code }}
   home:
     description: The state directory, for running `triage` in later steps.
     value: ${{ steps.farm.outputs.home }}
@@ -46,46 +52,48 @@ outputs:
 runs:
   using: composite
   steps:
-    # Scheduled events may not describe the repository. Asking here keeps the token away from the step that runs the project's code.
-    - name: Look up the repository
-      id: repository
-      if: inputs.mode != 'release'
-      shell: bash
-      env:
-        FUZZFARM_REPOSITORY_PRIVATE: ${{ github.event.repository.private }}
-        FUZZFARM_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
-        GITHUB_TOKEN: ${{ github.token }}
-      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" repository'
-
+    # A name cannot contain `|`, so the first prefix matches only this job. The second matches entries of earlier versions of this action, and the next step discards those of other jobs.
     - name: Restore the corpus and crashes from the cache
       id: cache
       if: inputs.corpus != 'artifact' && inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release'
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept
-        key: fuzzfarm-${{ inputs.name }}-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: fuzzfarm-${{ inputs.name }}-
+        key: fuzzfarm|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: |
+          fuzzfarm|${{ inputs.name }}|
+          fuzzfarm-${{ inputs.name }}-
 
-    - name: Find the artifact of an earlier run
-      id: earlier
-      if: inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release' && !steps.cache.outputs.cache-matched-key
+    - name: Restore the issue numbers from the cache
+      if: inputs.mode == 'publish'
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/kept/issues
+        key: fuzzfarm.issues|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: fuzzfarm.issues|${{ inputs.name }}|
+
+    - name: Install fuzzfarm, and look up the repository and earlier artifacts
+      id: lookup
+      if: inputs.mode != 'release'
       shell: bash
       env:
+        FUZZFARM_MODE: ${{ inputs.mode }}
+        FUZZFARM_CORPUS: ${{ inputs.corpus }}
         FUZZFARM_NAME: ${{ inputs.name }}
-        FUZZFARM_WITH: ${{ inputs.with }}
-        FUZZFARM_DEFAULT_BRANCH: ${{ steps.repository.outputs.default-branch }}
+        FUZZFARM_CACHE_KEY: ${{ steps.cache.outputs.cache-matched-key }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
-        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ github.event.repository.private }}
+        FUZZFARM_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
         GITHUB_TOKEN: ${{ github.token }}
-      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" earlier'
+      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" lookup'
 
     - name: Download the artifact of the earlier run
-      if: steps.earlier.outputs.run-id
+      if: steps.lookup.outputs.run-id
       continue-on-error: true
       uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
       with:
         name: fuzzfarm-${{ inputs.name }}
-        run-id: ${{ steps.earlier.outputs.run-id }}
+        run-id: ${{ steps.lookup.outputs.run-id }}
         github-token: ${{ github.token }}
         path: ${{ runner.temp }}/fuzzfarm
 
@@ -98,26 +106,22 @@ runs:
 
     - name: Run fuzzfarm
       id: farm
+      if: "!steps.lookup.outputs.code"
       shell: bash
       env:
         FUZZFARM_SELECT: ${{ inputs.select }}
         FUZZFARM_MODE: ${{ inputs.mode }}
         FUZZFARM_MINUTES: ${{ inputs.minutes }}
         FUZZFARM_WITH: ${{ inputs.with }}
+        FUZZFARM_PYTHON_VERSION: ${{ inputs.python-version }}
+        FUZZFARM_INSTALL: ${{ inputs.install }}
         FUZZFARM_CORPUS: ${{ inputs.corpus }}
         FUZZFARM_NAME: ${{ inputs.name }}
-        FUZZFARM_EARLIER: ${{ steps.earlier.outputs.earlier }}
+        FUZZFARM_EARLIER: ${{ steps.lookup.outputs.earlier }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
-        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
         GITHUB_TOKEN: ${{ (inputs.mode == 'publish' || inputs.mode == 'merge') && github.token || '' }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
-
-    - name: Save the corpus and crashes to the cache
-      if: always() && inputs.corpus != 'artifact' && steps.farm.outputs.changed == 'true'
-      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
-      with:
-        path: ${{ runner.temp }}/fuzzfarm/kept
-        key: fuzzfarm-${{ inputs.name }}-${{ github.run_id }}-${{ github.run_attempt }}
 
     - name: File issues
       id: issues
@@ -125,11 +129,26 @@ runs:
       shell: bash
       env:
         FUZZFARM_MODE: publish
+        FUZZFARM_NAME: ${{ inputs.name }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
-        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.repository.outputs.private }}
-        FUZZFARM_WITH: ${{ inputs.with }}
+        FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
         GITHUB_TOKEN: ${{ github.token }}
-      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
+      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" issues'
+
+    # This follows the filing, so that the next run knows the numbers of the issues.
+    - name: Save the corpus and crashes to the cache
+      if: always() && inputs.corpus != 'artifact' && inputs.mode != 'publish' && steps.farm.outputs.changed == 'true'
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/kept
+        key: fuzzfarm|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+
+    - name: Save the issue numbers to the cache
+      if: always() && inputs.mode == 'publish' && steps.farm.outputs.changed == 'true'
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/kept/issues
+        key: fuzzfarm.issues|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
 
     - name: Upload the corpus, crashes and reports
       if: always() && inputs.mode != 'publish'
@@ -147,6 +166,6 @@ runs:
       if: always()
       shell: bash
       env:
-        CODE: ${{ steps.farm.outputs.code }}
+        CODE: ${{ steps.farm.outputs.code || steps.lookup.outputs.code }}
         ISSUES: ${{ steps.issues.outputs.code }}
       run: test "${ISSUES:-0}" = 0 && exit "${CODE:-1}"

@@ -48,6 +48,7 @@ jobs:
           persist-credentials: false
       - run: |
           sudo systemctl mask serf # otherwise its service would listen on all interfaces
+          sudo apt-get update -qq
           sudo apt-get install -qq --no-install-recommends redis-server serf mariadb-server haproxy
       - uses: ./
         with:

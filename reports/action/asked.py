@@ -5,12 +5,13 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
 import click
 
 from fuzzfarm.harness.durations import MINUTES
+from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.targets.support.errors import FarmError
 
 MODES: Final = ("auto", "hunt", "gate", "merge", "publish")
@@ -39,6 +40,12 @@ class Asked:
     """Name that identifies this job's cache entries and artifacts."""
     folder: pathlib.Path
     """Working folder of this run, outside the checkout."""
+    python: str = ""
+    """The version of Python for the project, or empty to let the project decide."""
+    install: str = ""
+    """A shell command that installs the project, or empty to detect how to install it."""
+    requirements: tuple[str, ...] = ()
+    """Requirements to install in addition to the project."""
 
     @property
     def home(self) -> pathlib.Path:
@@ -51,8 +58,13 @@ class Asked:
         return self.folder / "kept"
 
     @property
+    def issues(self) -> pathlib.Path:
+        """File with the issue of each crash. Mode `publish` caches only the folder around it."""
+        return self.kept / "issues" / "numbers.json"
+
+    @property
     def arrived(self) -> pathlib.Path:
-        """Folder with the downloaded artifacts of this run's other jobs, one subfolder each."""
+        """Folder with the downloaded artifacts of this run's other jobs."""
         return self.folder / "arrived"
 
     @property
@@ -79,6 +91,8 @@ def read(environment: Mapping[str, str]) -> Asked:
         raise FarmError(
             f"cannot parse the select input {given('SELECT')!r} ({error}): quote it as in a shell"
         ) from None
+    if "|" in given("NAME"):
+        raise FarmError(f"invalid name input {given('NAME')!r}: choose a name without '|'")
     temporary = environment.get("RUNNER_TEMP") or ".fuzz"
     return Asked(
         select=select,
@@ -87,7 +101,24 @@ def read(environment: Mapping[str, str]) -> Asked:
         corpus=given("CORPUS", "cache"),
         name=given("NAME", "all"),
         folder=pathlib.Path(temporary).absolute() / "fuzzfarm",
+        python=given("PYTHON_VERSION"),
+        install=given("INSTALL"),
+        requirements=tuple(given("WITH").split()),
     )
+
+
+def within_job_limit(
+    asked: Asked, environment: Mapping[str, str], warn: Callable[[str], None]
+) -> Asked:
+    """Shorten a budget with which GitHub would end the job before it has saved its results."""
+    longest = longest_minutes(environment)
+    if asked.mode != "hunt" or asked.minutes is None or asked.minutes <= longest:
+        return asked
+    warn(
+        f"fuzzing for {longest:g} minutes instead of {asked.minutes:g}, because GitHub ends a "
+        "hosted job after 6 hours: use several jobs or a self-hosted runner"
+    )
+    return dataclasses.replace(asked, minutes=longest)
 
 
 def _minutes(text: str) -> float | None:

@@ -5,102 +5,126 @@ from __future__ import annotations
 import base64
 import contextlib
 import gzip
+import http.client
 import json
+import sys
+import time
+import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.support.escaping import for_terminal
+from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.output_streams import unguarded
+
 TIMEOUT_S: Final = 20.0
 """Timeout of one API request, in seconds."""
+PROCESSING_WAITS_S: Final = (0, 1, 2, 4, 8)
+"""The pauses before each request for the status of a SARIF upload."""
 Record = Mapping[str, Any]
 """A JSON object from the API."""
+
+
+class RequestError(Exception):
+    """A request to the API that failed."""
+
+
+def warn(message: str) -> None:
+    """Print the workflow command for a warning annotation."""
+    sys.stderr.flush()
+    text = for_terminal(" ".join(mask(message).replace("%", "%25").split()))
+    unguarded(sys.stderr).write(f"::warning::{text}\n")
 
 
 def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[Record]:
     """Return up to 100 items from this repository's `actions/WHAT` endpoint, newest first.
 
-    Return an empty list if the request fails, because every caller can do without the result.
+    Raise RequestError if the request fails.
     """
     options = urllib.parse.urlencode({"per_page": 100, **query})
-    request = _request(environment, f"actions/{what}?{options}")
-    try:
-        with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
-            found: list[Record] = json.load(answer)[what.rpartition("/")[2]]
-    except (OSError, ValueError, KeyError):
-        return []
-    return found
+    return list(_call(environment, f"actions/{what}?{options}").get(what.rpartition("/")[2], ()))
 
 
-def repository(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the step outputs `private` and `default-branch`, from the event or else the API.
+def repository(environment: Mapping[str, str]) -> tuple[str, str]:
+    """Return whether the repository is private, and its default branch.
 
-    `private` is `true`, `false`, or empty if the API did not answer.
+    The API is asked if the event lacks them. The first value is `true`, `false`, or empty if it is
+    unknown.
     """
     private = environment.get("FUZZFARM_REPOSITORY_PRIVATE", "")
     branch = environment.get("FUZZFARM_DEFAULT_BRANCH", "")
     if not private or not branch:
-        with (
-            contextlib.suppress(OSError, ValueError, KeyError),
-            urllib.request.urlopen(_request(environment, ""), timeout=TIMEOUT_S) as answer,
-        ):
-            found = json.load(answer)
+        with contextlib.suppress(RequestError, KeyError):
+            found = _call(environment, "")
             private = private or json.dumps(found["private"])
             branch = branch or found["default_branch"]
-    return {"private": private, "default-branch": branch or "main"}
+    return private, branch or "main"
 
 
-def upload(environment: Mapping[str, str], sarif: bytes) -> str:
+def upload(environment: Mapping[str, str], sarif: bytes) -> None:
     """Upload a SARIF file to code scanning, for the commit that the workflow runs on.
 
-    Return the error message if the upload failed, and an empty string if it succeeded.
+    Raise RequestError if GitHub rejects the request, or soon reports that the file is invalid.
     """
     payload = {
         "commit_sha": environment.get("GITHUB_SHA", ""),
         "ref": environment.get("GITHUB_REF", ""),
         "sarif": base64.b64encode(gzip.compress(sarif)).decode("ascii"),
     }
-    request = _request(environment, "code-scanning/sarifs", json.dumps(payload).encode())
-    try:
-        with urllib.request.urlopen(request, timeout=TIMEOUT_S):
-            return ""
-    except OSError as error:
-        return str(error)
+    receipt = _call(environment, "code-scanning/sarifs", json.dumps(payload).encode())
+    for wait_s in PROCESSING_WAITS_S:
+        time.sleep(wait_s)
+        try:
+            status = _call(environment, f"code-scanning/sarifs/{receipt.get('id')}")
+        except RequestError:  # the status may not exist right after the upload
+            continue
+        if status.get("processing_status") == "failed":
+            errors = "; ".join(map(str, status.get("errors") or ()))
+            raise RequestError(f"GitHub could not process the file: {errors}")
+        if status.get("processing_status") == "complete":
+            return
 
 
-def _request(
-    environment: Mapping[str, str], what: str, body: bytes | None = None
-) -> urllib.request.Request:
-    """Build an API request for this repository: a POST if there is a body, otherwise a GET."""
+def _call(environment: Mapping[str, str], what: str, body: bytes | None = None) -> Record:
+    """Send an API request for this repository: a POST if there is a body, otherwise a GET."""
     api = environment.get("GITHUB_API_URL", "https://api.github.com")
     headers = {"Accept": "application/vnd.github+json", "Content-Type": "application/json"}
     if token := environment.get("GITHUB_TOKEN"):
         headers["Authorization"] = f"Bearer {token}"
-    url = f"{api}/repos/{environment.get('GITHUB_REPOSITORY', '')}/{what}"
-    return urllib.request.Request(url.removesuffix("/"), body, headers)
+    url = f"{api}/repos/{environment.get('GITHUB_REPOSITORY', '')}/{what}".removesuffix("/")
+    request = urllib.request.Request(url, body, headers)
+    try:
+        with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
+            return dict(json.load(answer))
+    except urllib.error.HTTPError as error:
+        error.close()
+        raise RequestError(str(error)) from error
+    except (OSError, ValueError, TypeError, http.client.HTTPException) as error:
+        raise RequestError(str(error)) from error
 
 
-def spare(environment: Mapping[str, str], name: str) -> dict[str, str]:
-    """Find an artifact from which to restore the state when there is no cache entry.
+def spare(environment: Mapping[str, str], name: str, branch: str) -> dict[str, str]:
+    """Find an artifact of the default branch from which to restore the state.
 
     Return two step outputs. `run-id` is the latest run with an unexpired artifact of this name, or
-    empty if there is no such run. `earlier` is empty if no such artifact ever existed.
+    empty if there is no such run. `earlier` is empty if no such artifact ever existed. Raise
+    RequestError if the artifacts cannot be listed.
     """
-    trusted = [
-        one for one in ask(environment, "artifacts", name=name) if _is_trusted(one, environment)
-    ]
+    trusted = [one for one in ask(environment, "artifacts", name=name) if _is_trusted(one, branch)]
     available = [one["workflow_run"]["id"] for one in trusted if not one.get("expired")]
     return {"run-id": str(available[0]) if available else "", "earlier": "yes" if trusted else ""}
 
 
-def _is_trusted(artifact: Record, environment: Mapping[str, str]) -> bool:
+def _is_trusted(artifact: Record, branch: str) -> bool:
     """Return whether the artifact comes from this repository's own default branch.
 
     The name alone proves nothing, because runs from forks use the same artifact names.
     """
     run = artifact.get("workflow_run") or {}
     own = run.get("head_repository_id") == run.get("repository_id")
-    return own and run.get("head_branch") == environment.get("FUZZFARM_DEFAULT_BRANCH", "main")
+    return own and run.get("head_branch") == branch
 
 
 def links(environment: Mapping[str, str], prefix: str) -> dict[str, str]:
@@ -114,10 +138,15 @@ def links(environment: Mapping[str, str], prefix: str) -> dict[str, str]:
         f"{environment.get('GITHUB_REPOSITORY', '')}/actions/runs/{run}"
     )
     found: dict[str, str] = {}
-    for job in ask(environment, f"runs/{run}/jobs"):
+    try:
+        jobs = ask(environment, f"runs/{run}/jobs")
+        artifacts = ask(environment, f"runs/{run}/artifacts")
+    except RequestError:  # the summary is complete without links
+        return found
+    for job in jobs:
         name = job["name"].partition("(")[2].partition(",")[0].rstrip(")")
         found[name] = f"[log]({job['html_url']})"
-    for artifact in ask(environment, f"runs/{run}/artifacts"):
+    for artifact in artifacts:
         name = artifact["name"].removeprefix(prefix)
         link = f"[files]({page}/artifacts/{artifact['id']})"
         found[name] = f"{found[name]} {link}" if name in found else link

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import pathlib
 from collections.abc import Mapping
-from typing import Final
 
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import github, history
+from fuzzfarm.reports.action import artifacts, github, history
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
@@ -17,9 +16,6 @@ from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.results import Result, result
 from fuzzfarm.targets.discovery.registry import discover
 
-ARTIFACT: Final = "fuzzfarm-"
-"""Prefix of the names of the artifacts that the jobs upload."""
-
 
 def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     """Merge the crashes and corpora of this run's jobs. Return the exit code and a Markdown
@@ -27,9 +23,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
 
     A planned job that uploaded no results counts as failed.
     """
-    arrived = {
-        folder.name.removeprefix(ARTIFACT): folder for folder in asked.arrived.glob(f"{ARTIFACT}*")
-    }
+    arrived = artifacts.arrived(asked)
     planned = plan(discover(), settings())
     results = [_result(job, arrived.get(job.name)) for job in planned]
     home = open_home(asked.home)
@@ -44,7 +38,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     remote = str(asked.kept / "corpus")
     push_code, _ = follow("fuzz", "corpus", "push", remote, "--home", str(home.root))
     history.write_pages(asked, home)
-    links = github.links(environment, ARTIFACT)
+    links = github.links(environment, artifacts.ARTIFACT)
     code = table.exit_code(results) or import_code or push_code or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)
 

@@ -1,42 +1,98 @@
-"""Mode `publish`, the only part of the action that may write to GitHub. It runs no project code."""
+"""Files issues and uploads alerts. This is the only part of the action that writes to GitHub."""
 
 from __future__ import annotations
 
+import os
+import pathlib
+import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
-from fuzzfarm.harness.home import open_home
-from fuzzfarm.reports.action import github
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.reports.action import artifacts, github, issue_numbers
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
+from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, Registry, discover
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.triage.export import sarif
+from fuzzfarm.triage.export.entry import entries
 
 
-def publish(asked: Asked, environment: Mapping[str, str]) -> int:
-    """File issues for new crashes, close the issues of fixed bugs, and return the exit code.
+def publish(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
+    """Publish the crashes of this workflow run's jobs, and return the step's outputs.
 
-    The crashes come from this job and from the other jobs of the same workflow run.
+    This is mode `publish`. It neither installs nor imports the project, and knows the project's
+    targets only from the descriptions in the artifacts.
     """
+    arrived = artifacts.arrived(asked)
+    if (own := asked.folder / artifacts.FUZZED).is_file():  # an earlier step of this job
+        arrived[own.read_text(encoding="utf-8")] = asked.folder
+    if not arrived:
+        raise MissingError(
+            "there is nothing to publish, because no job of this run uploaded an artifact: "
+            "name the fuzzing jobs in this job's `needs`, and check their logs"
+        )
+    _use_descriptions(asked.folder / "descriptions", arrived.values())
     home = open_home(asked.home)
-    arrived = sorted(str(folder.parent) for folder in asked.arrived.glob("*/kept/crashes"))
-    code, _ = follow("triage", "import", *arrived, "--home", str(home.root)) if arrived else (0, "")
+    kept = [str(one / "kept") for one in arrived.values() if (one / "kept" / "crashes").is_dir()]
+    code, _ = follow("triage", "import", *kept, "--home", str(home.root)) if kept else (0, "")
+    outputs = _file_issues(asked, home, environment)
+    registry = discover()
+    for name, folder in arrived.items():
+        if (folder / artifacts.FUZZED).is_file():
+            ids = {crash.id for crash in artifacts.crashes(folder)}
+            crashes = [one for one in _crashes(home) if not ids.isdisjoint({one.id, *one.aliases})]
+            _upload_alerts(name, crashes, registry, environment)
+    return outputs | ({"code": str(code)} if code else {})
+
+
+def publish_own(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
+    """Publish the crashes of this job, for the input `issues`, and return the step's outputs."""
+    home = open_home(asked.home)
+    outputs = _file_issues(asked, home, environment)
+    _upload_alerts(asked.name, _crashes(home), discover(), environment)
+    return outputs
+
+
+def _use_descriptions(folder: pathlib.Path, arrived: Collection[pathlib.Path]) -> None:
+    """Keep this process and the commands that it starts from running anything in the checkout."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for artifact in arrived:
+        if (artifact / artifacts.DESCRIPTIONS).is_dir():
+            shutil.copytree(artifact / artifacts.DESCRIPTIONS, folder, dirs_exist_ok=True)
+    os.environ[DESCRIPTIONS] = str(folder)
+    os.environ["VIRTUAL_ENV"] = sys.prefix  # commands would otherwise restart in the `.venv`
+
+
+def _file_issues(asked: Asked, home: Home, environment: Mapping[str, str]) -> dict[str, str]:
+    """File issues for new crashes, close the issues of fixed bugs, and return step outputs."""
+    issue_numbers.restore(asked.issues, home)
     repository = environment.get("GITHUB_REPOSITORY", "")
-    filed, _ = follow(
+    code, _ = follow(
         *("triage", "file", "--all-new", "--repo", repository, "--yes"),
         *("--home", str(home.root)),
     )
-    _upload_alerts(asked, environment)
-    return code or filed
+    changed = issue_numbers.save(asked.issues, _crashes(home))
+    return {"code": str(code), "changed": str(changed).lower()}
 
 
-def _upload_alerts(asked: Asked, environment: Mapping[str, str]) -> None:
-    """Upload the open crashes to GitHub code scanning.
+def _crashes(home: Home) -> list[Crash]:
+    return [crash for crash in store.crashes(home) if isinstance(crash, Crash)]
 
-    If code scanning is disabled or the job lacks `security-events: write`, only print a warning,
-    because the issues report the same crashes.
+
+def _upload_alerts(
+    job: str, crashes: list[Crash], registry: Registry, environment: Mapping[str, str]
+) -> None:
+    """Upload a job's open crashes to GitHub code scanning.
+
+    An upload closes the alerts of its category that it lacks, so each job has its own category.
+    A failure is only printed, because the issues report the same crashes.
     """
-    file = asked.folder / "crashes.sarif"
-    options = ("--format", "sarif", "--output", str(file), "--home", str(asked.home))
-    if follow("triage", "export", *options)[0] == 0:
-        error = github.upload(environment, file.read_bytes())
-        if error:
-            sys.stderr.write(f"could not upload the crashes to code scanning: {error}\n")
+    shown, _ = sarif.alerts(entries(crashes, registry), named=False, states=())
+    text = sarif.document(shown, pathlib.Path.cwd(), category=f"fuzzfarm/{job}")
+    try:
+        github.upload(environment, text.encode())
+    except github.RequestError as error:
+        sys.stderr.write(f"could not upload the crashes of {job} to code scanning: {error}\n")

@@ -1,31 +1,55 @@
 #!/usr/bin/env bash
-# Runs a step of action.yml. It installs fuzzfarm, at the commit that the workflow pins, together
-# with the project's own packages.
+# Runs a step of action.yml. It installs fuzzfarm, at the commit that the workflow pins and with the
+# versions of requirements.lock, into an environment that the project does not share.
 set -euo pipefail
 
-tools="$RUNNER_TEMP/fuzzfarm/tools"
+folder="$RUNNER_TEMP/fuzzfarm" lock="$GITHUB_ACTION_PATH/requirements.lock"
+tools="$folder/tools" farm="$folder/farm"
+mkdir -p "$folder"
+
+# Runs a command out of reach of the project's modules, settings and version constraints.
+apart() (
+  cd "$folder"
+  unset PYTHONPATH VIRTUAL_ENV GITHUB_TOKEN PIP_CONSTRAINT UV_SYSTEM_PYTHON UV_REQUIRE_HASHES
+  unset UV_CONSTRAINT UV_BUILD_CONSTRAINT UV_OVERRIDE UV_EXCLUDE_NEWER UV_RESOLUTION
+  "$@"
+)
+
 if [ ! -x "$tools/bin/uv" ]; then
-  python3 -m venv "$tools"
-  "$tools/bin/pip" install --quiet --disable-pip-version-check 'uv>=0.5,<1'
+  apart python3 -m venv "$tools"
+  awk '/^[a-z]/ { wanted = /^uv==/ } wanted' "$lock" >"$tools/uv.txt"
+  apart "$tools/bin/pip" install --quiet --disable-pip-version-check --require-hashes -r "$tools/uv.txt"
 fi
 
 if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unlike the others
-  log="$RUNNER_TEMP/fuzzfarm/release.txt" code=0
-  export PATH="$tools/bin:$PATH" FUZZ_FILES="$RUNNER_TEMP/fuzzfarm/reports/files"
-  PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' --with packaging \
+  log="$folder/release.txt" code=0
+  export PATH="$tools/bin:$PATH" FUZZ_FILES="$folder/reports/files"
+  PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' \
+    --with "$(grep -o '^packaging==[^ ]*' "$lock")" \
     python -m fuzzfarm.targets.release 2>&1 | tee "$log" || code=$?
   sed 's/^/    /' "$log" >>"$GITHUB_STEP_SUMMARY" # indented, so build output is not read as Markdown
   echo "code=$code" >>"$GITHUB_OUTPUT"
   exit
 fi
 
-requirements=(--with "${GITHUB_ACTION_PATH}[all]" --with pytest)
-read -ra extra <<<"${FUZZFARM_WITH:-}"
-for requirement in "${extra[@]}"; do
-  requirements+=(--with "$requirement")
-done
-if [ ! -f pyproject.toml ] && [ -f requirements.txt ]; then
-  requirements+=(--with-requirements requirements.txt)
+# Installs fuzzfarm with the given extras. As a constraint, the lock file adds no other package.
+install() {
+  # In fuzzfarm's own repository, the gate must find the running code among the changed files.
+  local source=("${GITHUB_ACTION_PATH}[$1]")
+  if [ "$GITHUB_ACTION_PATH" -ef . ]; then source=(--editable "${source[@]}"); fi
+  apart "$tools/bin/uv" pip install --quiet --python "$farm" --constraints "$lock" "${source[@]}"
+}
+
+if [ ! -x "$farm/bin/fuzz" ]; then
+  apart "$tools/bin/uv" venv --quiet --clear --no-project --python 'cpython>=3.11,<3.15' "$farm"
+  install release,s3,triage
 fi
 
-exec "$tools/bin/uv" run --quiet "${requirements[@]}" python -m fuzzfarm.reports.action "$@"
+if [ "${1:-}" = subjects ]; then
+  install all
+  exit
+fi
+
+# A job that may write to the repository must not import anything from the checkout.
+if [ "${FUZZFARM_MODE:-}" = publish ] && [ "${1:-}" != issues ]; then unset PYTHONPATH; fi
+exec "$farm/bin/python" -P -m fuzzfarm.reports.action "$@"

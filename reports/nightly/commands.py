@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import math
+import os
 import pathlib
 from collections.abc import Sequence
 from typing import Any
@@ -17,6 +19,7 @@ from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.harness.runs.request import LARGEST_SCALE
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
+from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.reports.nightly.night import play
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -94,9 +97,22 @@ def matrix(as_json: bool, scale: float) -> None:
     """List the nightly jobs, so that a CI system can run each on its own machine."""
     jobs = plan(discover(), settings(), scale)
     if as_json:
-        click.echo(json.dumps({"include": [record(job) for job in jobs]}))
+        click.echo(json.dumps({"include": [record(job) for job in _within_limit(jobs)]}))
     else:
         click.echo("\n".join(_line(job) for job in jobs))
+
+
+def _within_limit(jobs: Sequence[Job]) -> list[Job]:
+    """Shorten the budgets with which GitHub would end a job before it has saved its results."""
+    longest = longest_minutes(os.environ)
+    long = [job for job in jobs if job.minutes is not None and job.minutes > longest]
+    if long:
+        click.echo(
+            f"the budgets are cut to {longest:g} minutes, because GitHub ends a hosted job after "
+            "6 hours: set RUNNER_ENVIRONMENT=self-hosted if the jobs run on your own machines",
+            err=True,
+        )
+    return [dataclasses.replace(job, minutes=longest) if job in long else job for job in jobs]
 
 
 def record(job: Job) -> dict[str, Any]:

@@ -15,6 +15,7 @@ import shlex
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.reports.nightly.limits import MARGIN_MINUTES
 from fuzzfarm.targets.discovery.patterns import is_path, parse
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry
@@ -52,7 +53,7 @@ class Job:
     @property
     def timeout_minutes(self) -> int:
         """The CI timeout of the job in minutes, which leaves time for set-up."""
-        return 60 if self.minutes is None else int(self.minutes) + 15
+        return 60 if self.minutes is None else int(self.minutes) + MARGIN_MINUTES
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

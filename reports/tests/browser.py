@@ -1,6 +1,7 @@
 """Headless Chromium of the system, which reaches nothing but files and loopback."""
 
 import os
+import pathlib
 import shutil
 
 from selenium import webdriver
@@ -12,13 +13,24 @@ FLAGS = (
     *("disable-background-networking", "disable-component-update", "disable-dev-shm-usage"),
     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 )
+RESTRICTION = pathlib.Path("/proc/sys/kernel/apparmor_restrict_unprivileged_userns")
+
+
+def has_sandbox():
+    """Return whether Chromium's sandbox can start.
+
+    It cannot for root, nor on Ubuntu 24.04 for a browser without an AppArmor profile, such as the
+    one on GitHub's runners.
+    """
+    is_restricted = RESTRICTION.exists() and RESTRICTION.read_text(encoding="ascii").strip() != "0"
+    return os.geteuid() != 0 and not is_restricted
 
 
 class Browser(webdriver.Chrome):
     def __init__(self):
         options = webdriver.ChromeOptions()
         options.binary_location, driver = map(shutil.which, PROGRAMS)
-        for flag in (*FLAGS, *["no-sandbox"] * (os.geteuid() == 0)):
+        for flag in (*FLAGS, *["no-sandbox"] * (not has_sandbox())):
             options.add_argument(f"--{flag}")
         super().__init__(options, webdriver.ChromeService(driver))
         self.set_script_timeout(300)

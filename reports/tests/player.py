@@ -1,7 +1,8 @@
 """Plays workflows and composite actions as GitHub does, step by step, on this machine.
 
 `run` steps really run. The few actions of others that the farm uses have stand-ins that keep files
-in folders: a cache whose entries cannot be changed, and artifacts by run.
+in folders: a cache whose entries cannot be changed, and artifacts by run. They follow the source of
+the versions that `action.yml` pins.
 """
 
 from __future__ import annotations
@@ -13,6 +14,9 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
+import urllib.parse
+import venv
 
 import yaml
 
@@ -21,7 +25,10 @@ TOKEN = re.compile(r"\s*('(?:[^']|'')*'|&&|\|\||==|!=|[!()]|[A-Za-z_][\w.-]*)")
 WORDS = {"&&": " and ", "||": " or ", "!": " not ", "==": "==", "!=": "!=", "(": "(", ")": ")"}
 EXPRESSION = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 
-OWN = ("VIRTUAL_ENV", "PYTHON", "PYTEST", "GITHUB", "FUZZ", "XDG_STATE_HOME", "UV_PROJECT")
+OWN = (
+    *("VIRTUAL_ENV", "PYTHON", "PYTEST", "GITHUB", "FUZZ", "XDG_STATE_HOME", "UV_PROJECT"),
+    *("UV_PYTHON", "CONDA", "RUNNER"),
+)
 """Beginnings of variables that a machine of its own would not have."""
 
 
@@ -71,12 +78,19 @@ class Github:
     lost: tuple[str, ...] = ()
     """Jobs whose artifacts never arrive."""
 
+    pythons: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The interpreters that actions/setup-python offers by version, if not the current one."""
+
+    def cache(self, key: str, path: str = "fuzzfarm/kept") -> pathlib.Path:
+        """Return the folder of a cache entry. `path` is relative to the temporary folder."""
+        return self.folder.joinpath("caches", *(urllib.parse.quote(one, "") for one in (path, key)))
+
     @property
     def programs(self) -> pathlib.Path:
-        """Programs of GitHub's machines that install others, which are here already."""
-        place = self.folder / "programs"
+        """Return a folder with a Python without packages, and installers that do nothing."""
+        place = self.folder / "programs" / "bin"
         if not place.exists():
-            place.mkdir(parents=True)
+            venv.create(place.parent, symlinks=True)
             for name in ("pipx", "sudo"):
                 (place / name).write_text("#!/bin/sh\n", encoding="utf-8")
                 (place / name).chmod(0o755)
@@ -121,6 +135,10 @@ class Machine:
             "event": {"repository": {"default_branch": "main"}},
         }
         self.summary = ""
+        self.variables = {"PATH": f"{hub.programs}{os.pathsep}{os.environ['PATH']}"}
+        """The environment variables of the job, which steps can extend."""
+        self.outputs: dict = {}
+        """The outputs of the farm's action."""
 
     def steps(
         self, steps: list, inputs: dict, action: pathlib.Path | None, around: dict | None = None
@@ -152,9 +170,16 @@ class Machine:
 
     def _run(self, script: str, variables: dict, action: pathlib.Path | None, number: int):
         out, summary = self.temporary / f"output-{number}", self.temporary / "summary"
+        added, folders = self.temporary / "variables", self.temporary / "folders"
+        for file in (out, added, folders):
+            file.write_bytes(b"")
         surroundings = {
             **{key: one for key, one in os.environ.items() if not key.startswith(OWN)},
-            "PATH": f"{self.hub.programs}{os.pathsep}{os.environ['PATH']}",
+            **self.variables,
+            "UV_PYTHON_DOWNLOADS": "never",
+            "RUNNER_ENVIRONMENT": "github-hosted",
+            "GITHUB_ENV": str(added),
+            "GITHUB_PATH": str(folders),
             "RUNNER_TEMP": str(self.temporary),
             "GITHUB_ACTION_PATH": str(action),
             "GITHUB_API_URL": self.hub.api,
@@ -176,8 +201,13 @@ class Machine:
         )
         self.log += done.stdout + done.stderr
         self.summary = summary.read_text(encoding="utf-8") if summary.exists() else ""
-        lines = out.read_text(encoding="utf-8").splitlines() if out.exists() else []
-        return done.returncode, dict(line.split("=", 1) for line in lines)
+        self.variables |= _assignments(added)
+        for folder in folders.read_text(encoding="utf-8").splitlines():
+            self._put_on_path(folder)
+        return done.returncode, _assignments(out)
+
+    def _put_on_path(self, folder: object) -> None:
+        self.variables["PATH"] = f"{folder}{os.pathsep}{self.variables['PATH']}"
 
     def _use(self, uses: str, given: dict):
         """A step that is somebody's action; the farm's own is played, too."""
@@ -187,36 +217,90 @@ class Machine:
             told = yaml.safe_load((root / "action.yml").read_text(encoding="utf-8"))
             inputs = {key: one.get("default", "") for key, one in told["inputs"].items()}
             outputs = self.steps(told["runs"]["steps"], {**inputs, **given}, root)
-            return int(self.failed), outputs.get("farm", {})
+            context = {"steps": {key: {"outputs": one} for key, one in outputs.items()}}
+            self.outputs = {
+                key: filled(one["value"], context) for key, one in told["outputs"].items()
+            }
+            return int(self.failed), self.outputs
         stand_in = getattr(self, f"_{name.partition('/')[2].replace('/', '_').replace('-', '_')}")
-        return 0, stand_in(given) or {}
+        try:
+            return 0, stand_in(given) or {}
+        except ActionError as error:
+            self.log += f"::error::{error}\n"
+            return 1, {}
 
     def _checkout(self, _given: dict) -> None:
         subprocess.run(["git", "clone", "-q", self.project, self.workspace], check=True)
 
+    def _setup_python(self, given: dict) -> None:
+        """Put a Python with only pip on PATH. Like the real action, activate no environment."""
+        python = self.hub.pythons.get(given.get("python-version", ""), sys.executable)
+        subprocess.run([python, "-m", "venv", self.temporary / "python"], check=True)
+        self._put_on_path(self.temporary / "python" / "bin")
+
+    def _entry(self, given: dict) -> pathlib.Path:
+        """Return the cache entry for a key. Entries for different paths never match."""
+        return self.hub.cache(given["key"], os.path.relpath(given["path"], self.temporary))
+
     def _cache_restore(self, given: dict) -> dict:
-        entries = sorted((self.hub.folder / "caches").glob(f"{given['restore-keys'].strip()}*"))
-        if not entries:
+        """Restore the entry with the key, or the newest one with the first prefix that matches."""
+        prefixes = [given["key"], *given.get("restore-keys", "").split("\n")]
+        if any("," in prefix for prefix in prefixes):
+            raise ActionError("Key Validation Error: a key cannot contain commas")
+        exact = self._entry(given)
+        entries = sorted(exact.parent.glob("*"), key=lambda entry: -entry.stat().st_mtime_ns)
+        matches = [exact] if exact.exists() else []
+        for prefix in filter(None, map(str.strip, prefixes)):
+            matches += [one for one in entries if urllib.parse.unquote(one.name).startswith(prefix)]
+        if not matches:
             return {}
-        newest = max(entries, key=lambda entry: entry.stat().st_mtime_ns)
-        shutil.copytree(newest, given["path"], dirs_exist_ok=True)
-        return {"cache-matched-key": newest.name}
+        shutil.copytree(matches[0], given["path"], dirs_exist_ok=True)
+        return {"cache-matched-key": urllib.parse.unquote(matches[0].name)}
 
     def _cache_save(self, given: dict) -> None:
-        shutil.copytree(given["path"], self.hub.folder / "caches" / given["key"])
+        """Save an entry. An existing key or a missing path is only a warning."""
+        entry = self._entry(given)
+        if entry.exists() or not pathlib.Path(given["path"]).exists():
+            self.log += f"[warning]Failed to save {given['key']}\n"
+            return
+        shutil.copytree(given["path"], entry)
+        os.utime(entry)
 
     def _upload_artifact(self, given: dict) -> None:
+        """Upload files relative to the paths' common folder, without hidden or empty entries."""
         if given["name"].endswith(self.hub.lost or ("\0",)):
             return
+        paths = [pathlib.Path(path) for path in given["path"].split()]
+        root = pathlib.Path(os.path.commonpath(paths))
+        files = [
+            one.relative_to(root) for path in paths for one in path.rglob("*") if one.is_file()
+        ]
+        files = [file for file in files if not any(part.startswith(".") for part in file.parts)]
         place = self.hub.folder / "artifacts" / str(self.hub.run) / given["name"]
-        for path in map(pathlib.Path, given["path"].split()):
-            if path.exists():
-                shutil.copytree(path, place / path.name, dirs_exist_ok=True)
+        if files and place.exists():
+            if given.get("overwrite") != "true":
+                raise ActionError("an artifact with this name already exists on the workflow run")
+            shutil.rmtree(place)
+        for file in files:
+            (place / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(root / file, place / file)
 
     def _download_artifact(self, given: dict) -> None:
+        """Download artifacts. Each gets a folder of its own only if more than one matches."""
         run = self.hub.folder / "artifacts" / given.get("run-id", str(self.hub.run))
-        if "name" in given:
-            shutil.copytree(run / given["name"], given["path"], dirs_exist_ok=True)
-            return
-        for place in run.glob(given["pattern"]):
-            shutil.copytree(place, pathlib.Path(given["path"]) / place.name, dirs_exist_ok=True)
+        places = list(run.glob(given.get("name") or given.get("pattern", "*")))
+        if "name" in given and not places:
+            raise ActionError(f"Artifact not found for name: {given['name']}")
+        path = self.workspace / given.get("path", "")
+        for place in places:
+            shutil.copytree(
+                place, path if len(places) == 1 else path / place.name, dirs_exist_ok=True
+            )
+
+
+class ActionError(Exception):
+    """The failure of a stand-in, which fails its step."""
+
+
+def _assignments(file: pathlib.Path) -> dict[str, str]:
+    return dict(line.split("=", 1) for line in file.read_text(encoding="utf-8").splitlines())

@@ -10,6 +10,7 @@ import dataclasses
 import functools
 import importlib
 import importlib.util
+import os
 import pathlib
 import pkgutil
 import re
@@ -33,6 +34,8 @@ FARM = "fuzzfarm"
 BUILT_IN = f"{FARM}.targets"
 MACHINERY = frozenset({"discovery", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
+DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
+"""The environment variable that names a folder of descriptions to use instead of importing."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -97,11 +100,25 @@ def discover(project: pathlib.Path | None = None, names: Collection[str] | None 
     """
     found: dict[str, Found] = {}
     broken: list[Broken] = []
+    if os.environ.get(DESCRIPTIONS):
+        return _described(pathlib.Path(os.environ[DESCRIPTIONS]))
     _open_all(_locations(project or pathlib.Path.cwd()), names, found, broken)
     if names is None or not found.keys() >= set(names):
         _open_all(_of_entry_points(), names, found, broken)
     if names is not None and not found.keys() >= set(names):
         return discover(project)  # the error message has to list all targets
+    return Registry(types.MappingProxyType(found), tuple(broken))
+
+
+def _described(folder: pathlib.Path) -> Registry:
+    """Return the built-in targets and those described in a folder, without importing the latter."""
+    from fuzzfarm.targets.discovery import descriptions
+
+    found: dict[str, Found] = {}
+    broken: list[Broken] = []
+    _open_all(_built_in(), None, found, broken)
+    for name, target, corpus in descriptions.targets(folder):
+        found.setdefault(name, Found(name, descriptions.MODULE, "", target, corpus, corpus.parent))
     return Registry(types.MappingProxyType(found), tuple(broken))
 
 
@@ -169,10 +186,14 @@ def adapter(found: Found, subject_name: str) -> Any:
 
 def _locations(start: pathlib.Path) -> Iterator[_Location | Broken]:
     """Yield the locations of the built-in targets, then those of the project's targets."""
+    yield from _built_in()
+    yield from _of_project(start)
+
+
+def _built_in() -> Iterator[_Location]:
     for name in _packages_below(BUILT_IN):
         if name not in MACHINERY:
             yield f"{BUILT_IN}.{name}", ()
-    yield from _of_project(start)
 
 
 def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:

@@ -47,15 +47,23 @@ _HELP: Final = {
 }
 
 
-def document(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None = None) -> str:
+def document(
+    entries: Sequence[Entry],
+    root: pathlib.Path,
+    home: pathlib.Path | None = None,
+    category: str = "",
+) -> str:
     """Return the SARIF log, with paths relative to `root` where possible.
 
-    `home` is the value of `--home`, for the replay commands.
+    `home` is the value of `--home`, for the replay commands. In code scanning, a log replaces only
+    the earlier log of the same `category`.
     """
     chunks = [entries[at : at + MAX_RESULTS] for at in range(0, len(entries), MAX_RESULTS)] or [[]]
-    runs = [
-        _run(chunk, root, home, at if len(chunks) > 1 else None) for at, chunk in enumerate(chunks)
-    ]
+    runs = [_run(chunk, root, home) for chunk in chunks]
+    for number, run in enumerate(runs, 1):
+        part = f"part-{number}/" if len(runs) > 1 else ""
+        if category or part:  # GitHub takes the text before the last slash as the category
+            run["automationDetails"] = {"id": f"{category or 'fuzzfarm'}/{part}"}
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": runs}
     text = json.dumps(log, separators=(",", ":"))  # compact, because the file size is limited
     return for_json(text, mask if mask(text) != text else None) + "\n"
@@ -83,9 +91,7 @@ def alerts(
     return shown, left
 
 
-def _run(
-    entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None, part: int | None
-) -> dict[str, Any]:
+def _run(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None) -> dict[str, Any]:
     rules = {entry.rule: entry for entry in reversed(entries)}
     names = sorted(rules)
     numbers = {name: at for at, name in enumerate(names)}
@@ -96,7 +102,7 @@ def _run(
         "semanticVersion": version,
         "rules": [_rule(rules[name]) for name in names],
     }
-    run: dict[str, Any] = {
+    return {
         "tool": {"driver": driver},
         "columnKind": "unicodeCodePoints",
         "originalUriBaseIds": {
@@ -108,9 +114,6 @@ def _run(
             _result(entry, at, numbers[entry.rule], root, home) for at, entry in enumerate(entries)
         ],
     }
-    if part is not None:
-        run["automationDetails"] = {"id": f"fuzzfarm/part-{part + 1}/"}
-    return run
 
 
 def _rule(entry: Entry) -> dict[str, Any]:

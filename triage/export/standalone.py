@@ -10,6 +10,8 @@ import dataclasses
 import functools
 import importlib.metadata
 import importlib.resources
+import os
+import pathlib
 import re
 import shlex
 import sys
@@ -22,8 +24,9 @@ from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
+from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
-from fuzzfarm.targets.discovery.registry import FARM, Found, Registry
+from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Found, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
@@ -68,6 +71,8 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
     Calls with the same `library` share the analysis of common code. Raise FarmError if the target,
     check or subject does not exist, or if their code cannot be copied into one file.
     """
+    if described := os.environ.get(DESCRIPTIONS):
+        return descriptions.recorded_test(pathlib.Path(described), crash.id)
     if crash.kind == "leak":
         raise FarmError(
             f"{crash.id} is a leak, which a single execution cannot show: use `triage keep "

@@ -78,6 +78,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if path.endswith("/code-scanning/sarifs") and token in hub.tokens:
             hub.alerts.append(json.loads(gzip.decompress(base64.b64decode(body["sarif"]))))
             return 202, {"id": "1"}, {}
+        if path.endswith("/code-scanning/sarifs/1") and token in hub.tokens:
+            status = "failed" if hub.sarif_errors else "complete"
+            return 200, {"processing_status": status, "errors": hub.sarif_errors or None}, {}
         if path == "/graphql" and token in hub.tokens:  # the description is of REST only
             return hub.graph(Asked(query, body, hub.tokens[token], path))
         route = hub.description.route(self.command, path)

@@ -91,6 +91,8 @@ class GitHub:
     """What `actions/…` lists, by the rest of its path: of those the description says nothing."""
     alerts: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     """What code scanning was given, as SARIF."""
+    sarif_errors: tuple[str, ...] = ()
+    """The errors with which the processing of a SARIF upload fails."""
     url: str = ""
     description: Description = dataclasses.field(default_factory=Description)
     lock: threading.RLock = dataclasses.field(default_factory=threading.RLock)

@@ -1,0 +1,67 @@
+"""The parts of a job's artifact that the modes `merge` and `publish` rely on."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shutil
+from typing import Final
+
+from fuzzfarm.harness.crashes import folder as crash_folder
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.targets.discovery import descriptions
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage.export.closure import Library
+from fuzzfarm.triage.export.standalone import pytest_file
+
+ARTIFACT: Final = "fuzzfarm-"
+"""Prefix of the names of the artifacts that the jobs upload."""
+NAME: Final = "reports/name.txt"
+"""The file with the name of the job."""
+DESCRIPTIONS: Final = "reports/descriptions"
+"""The folder that describes the project's targets."""
+FUZZED: Final = "reports/fuzzed.txt"
+"""The file that exists if the job has fuzzed, rather than checked a change or failed to start."""
+
+
+def write_name(asked: Asked) -> None:
+    """Record the job's name in its artifact."""
+    asked.shown.mkdir(parents=True, exist_ok=True)
+    (asked.folder / NAME).write_text(asked.name, encoding="utf-8")
+
+
+def arrived(asked: Asked) -> dict[str, pathlib.Path]:
+    """Return the folder of each downloaded artifact, by the name of its job."""
+    # download-artifact makes a folder for each artifact only if more than one matches.
+    if (single := asked.arrived / NAME).is_file():
+        return {single.read_text(encoding="utf-8"): asked.arrived}
+    folders = sorted(asked.arrived.glob(f"{ARTIFACT}*"))
+    return {folder.name.removeprefix(ARTIFACT): folder for folder in folders}
+
+
+def crashes(artifact: pathlib.Path) -> list[Crash]:
+    """Return the readable crashes of an artifact."""
+    found = map(crash_folder.read, sorted(artifact.glob("kept/crashes/crash-*")))
+    return [crash for crash in found if isinstance(crash, Crash)]
+
+
+def describe_targets(asked: Asked) -> None:
+    """Record all that mode `publish` would otherwise have to import the project's code for."""
+    folder = asked.folder / DESCRIPTIONS
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    registry, library = discover(), Library()
+    for found in registry.found.values():
+        if not found.built_in:
+            corpus = os.path.relpath(rulings.place(found))
+            descriptions.write_target(folder, found.name, found.target, corpus)
+    # A test contains its input, so only crashes that the artifact holds anyway get one.
+    for crash in crashes(asked.folder):
+        try:
+            descriptions.write_test(folder, crash.id, source=pytest_file(crash, registry, library))
+        except FarmError as error:
+            descriptions.write_test(folder, crash.id, error=str(error))
+    (asked.folder / FUZZED).write_text(asked.name, encoding="utf-8")

@@ -1,0 +1,83 @@
+"""Runs one step of `action.yml`, in the farm's interpreter or in the project's."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from typing import Final, NoReturn
+
+from fuzzfarm.harness.project_python import entry, switch
+from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.reports.action import artifacts, github, lookup, say, step, subjects
+from fuzzfarm.reports.action.asked import Asked, read, within_job_limit
+from fuzzfarm.reports.action.merge import merge
+from fuzzfarm.reports.action.project import environment
+from fuzzfarm.reports.action.publish import publish, publish_own
+from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.errors import FarmError
+
+SWITCHED: Final = "--in-project"
+"""The argument that marks a step which has been restarted in the project's interpreter."""
+
+
+def main(arguments: list[str]) -> int:
+    """Run one step of the action and return 0.
+
+    The real exit code goes into the step's `code` output, so that later steps can save the results
+    before the last step fails the job.
+    """
+    try:
+        masking.begin()
+        _run(read(os.environ), arguments)
+    except FarmError as error:
+        say.error(str(error))
+        _set_outputs({"code": str(error.exit_code)})
+    return 0
+
+
+def _run(asked: Asked, arguments: list[str]) -> None:
+    if arguments == ["lookup"]:
+        _set_outputs(lookup.outputs(asked, os.environ))
+    elif arguments == ["issues"]:
+        _continue_in(environment.prepared(asked), arguments)
+    elif arguments == ["issues", SWITCHED]:
+        _set_outputs(publish_own(asked, os.environ))
+    elif asked.mode == "publish":
+        _set_outputs(publish(asked, os.environ))
+    elif SWITCHED not in arguments:
+        if os.environ.get(step.EARLIER):  # the downloaded artifact holds the reports of its run
+            shutil.rmtree(asked.shown, ignore_errors=True)
+        artifacts.write_name(asked)
+        project = environment.prepare(asked, os.environ)
+        subjects.install(asked, os.environ)
+        _continue_in(project, arguments)
+    elif asked.mode == "merge":
+        code, page = merge(asked, os.environ)
+        _set_outputs({"code": str(code)})
+        say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
+    else:
+        _fuzz(within_job_limit(asked, os.environ, github.warn))
+
+
+def _fuzz(asked: Asked) -> None:
+    sys.stderr.write(f"the project runs with {entry.description()}\n")
+    outcome = step.work(asked, os.environ)
+    _set_outputs(say.outputs(asked, outcome))
+    say.write(os.environ, "GITHUB_STEP_SUMMARY", say.page(asked, outcome))
+    if asked.mode == "hunt":
+        artifacts.describe_targets(asked)
+
+
+def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn:
+    """Restart this step in the project's interpreter, which the commands that it starts inherit."""
+    if paths := [*project.sources, *filter(None, [os.environ.get("PYTHONPATH")])]:
+        os.environ["PYTHONPATH"] = os.pathsep.join(paths)
+    variables = switch.variables_for(probe(project.python))
+    sys.stderr.flush()
+    words = [project.python, "-P", "-m", "fuzzfarm.reports.action", *arguments, SWITCHED]
+    os.execve(project.python, words, variables)
+
+
+def _set_outputs(outputs: dict[str, str]) -> None:
+    say.write(os.environ, "GITHUB_OUTPUT", say.assignments(outputs))

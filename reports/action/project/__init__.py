@@ -1,0 +1,1 @@
+"""Finds or creates the environment in which the action runs the project's code."""

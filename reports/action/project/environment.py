@@ -1,0 +1,96 @@
+"""Prepares the project's environment once, and finds it again in later steps of the action."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import pathlib
+import shutil
+import sys
+from collections.abc import Mapping
+from typing import Final
+
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.github import warn
+from fuzzfarm.reports.action.project import earlier, versions
+from fuzzfarm.reports.action.project.installer import Installer
+from fuzzfarm.reports.action.project.layout import Layout, read
+from fuzzfarm.targets.support.errors import FarmError
+
+RECORD: Final = "project.json"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Project:
+    """The interpreter for the project's code."""
+
+    python: str
+    sources: tuple[str, ...]
+    """The folders to put on `PYTHONPATH`, if the project is not installed as a package."""
+
+
+def prepare(asked: Asked, environment: Mapping[str, str]) -> Project:
+    """Return the environment of an earlier step, or else a new one with the project installed.
+
+    Raise FarmError if the project cannot be installed, or needs a Python that is too old.
+    """
+    layout = read(pathlib.Path.cwd())
+    versions.specifier(asked.python)
+    found = earlier.find(layout, asked.python, environment)
+    prefix = asked.folder / "project" if found is None else pathlib.Path(found.prefix)
+    python = str(prefix / "bin" / "python") if found is None else found.python
+    installer = Installer(layout, prefix, python, asked.folder / "installers", environment)
+    if found is None:
+        installer.create(versions.choose(layout, asked.python, _usual(layout, environment)))
+    else:
+        versions.require_supported(found.version, found.prefix)
+        sys.stderr.write(f"using the environment of an earlier step: {found.prefix}\n")
+    if asked.install:
+        installer.run_command(asked.install)
+    elif found is None:
+        installer.install_project()
+    if asked.requirements:
+        with installer.tidying():
+            installer.add(asked.requirements, "see the log above, and correct the input `with`")
+    is_automatic = found is None and not asked.install
+    project = Project(python, _sources(installer, is_automatic))
+    (asked.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
+    return project
+
+
+def prepared(asked: Asked) -> Project:
+    """Return the environment that `prepare` chose in an earlier step of the action."""
+    python, sources = json.loads((asked.folder / RECORD).read_bytes())
+    return Project(python, tuple(sources))
+
+
+def _usual(layout: Layout, environment: Mapping[str, str]) -> str:
+    """Return the version of the Python on PATH, which actions/setup-python may have chosen."""
+    python = shutil.which("python3", path=environment.get("PATH"))
+    found = earlier.contents(python, layout) if python else None
+    return found.version if found else ""
+
+
+def _sources(installer: Installer, is_automatic: bool) -> tuple[str, ...]:
+    """Make sure that the checkout is imported, and return the folders that this requires."""
+    layout = installer.layout
+    found = earlier.contents(installer.python, layout)
+    if found is None:
+        raise FarmError(
+            f"{installer.python} does not run after the installation: see the log above"
+        )
+    if found.has_root:
+        return ()
+    if layout.name in found.packages and layout.name:
+        release = f"{layout.name} {found.packages[layout.name]}"
+        if is_automatic and layout.is_package:  # a dependency or the input `with` has replaced it
+            with installer.tidying():
+                installer.add(["--no-deps", "--reinstall", "--editable", "."])
+            return ()
+        if not is_automatic:
+            warn(
+                f"{release} in {found.prefix} was not installed from the checkout, so the checkout "
+                "is put before it on PYTHONPATH: install the project with `pip install -e .`"
+            )
+    has_src = (layout.root / "src").is_dir() and not layout.has("src/__init__.py")
+    return (str(layout.root / "src"), str(layout.root)) if has_src else (str(layout.root),)

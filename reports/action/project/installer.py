@@ -1,0 +1,181 @@
+"""Installs a project into an environment with the tool that the project is made for."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.reports.action.github import warn
+from fuzzfarm.reports.action.project.layout import Layout
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.uv_program import find_uv
+
+POETRY: Final = "poetry>=2,<3"
+TEST_SETS: Final = ("test", "tests", "testing")
+"""The usual names of the extras and dependency groups that a project's tests need."""
+LIMIT_S: Final = 3600.0
+"""The time limit of one installation command, which may have to compile the project."""
+_FIX: Final = "see the log above, or give the action's input `install` a command that works"
+_BY_PRODUCTS: Final = ("uv.lock", "poetry.lock", ".eggs", "*.egg-info")
+_UNSET: Final = ("GITHUB_TOKEN", "UV_SYSTEM_PYTHON", "UV_FROZEN", "UV_LOCKED", "UV_NO_SYNC")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Installer:
+    """The commands that fill one environment."""
+
+    layout: Layout
+    prefix: pathlib.Path
+    """The root folder of the environment."""
+    python: str
+    tools: pathlib.Path
+    """A folder for the programs that the job lacks."""
+    environment: Mapping[str, str]
+
+    def create(self, request: str) -> None:
+        """Create an empty virtual environment. uv downloads the Python if the machine lacks it."""
+        command = [find_uv(), "venv", "--quiet", "--clear", "--no-project", "--python", request]
+        if not self._succeeds([*command, str(self.prefix)]):
+            raise FarmError(
+                f"cannot get Python {request}: install it with actions/setup-python, "
+                "or change the action's input python-version"
+            )
+
+    def install_project(self) -> None:
+        """Install the project and the dependencies of its tests, from its lock file if any."""
+        is_locked = self.layout.is_locked
+        with self.tidying():
+            if self.layout.uses_poetry:
+                self._poetry()
+                return
+            if self.layout.uses_uv:
+                self._sync()
+            if not is_locked:
+                self._requirements()
+
+    def run_command(self, command: str) -> None:
+        """Run the user's install command with the environment activated."""
+        if (self.prefix / "pyvenv.cfg").exists() and not (self.prefix / "bin" / "pip").exists():
+            self.add(["pip"])  # or the command would find the pip of another interpreter
+        if "poetry" in command:
+            self._poetry_program()
+        # An installation that the user chose may depend on its `.egg-info` folder.
+        with self.tidying(("uv.lock", "poetry.lock")):
+            if not self._succeeds(["bash", "-eo", "pipefail", "-c", command]):
+                raise FarmError("the command in the input `install` failed: see the log above")
+
+    def add(self, words: Sequence[str], fix: str = _FIX) -> None:
+        """Run `uv pip install` with these arguments."""
+        self._run([*self._uv(), "pip", "install", "--quiet", "--python", self.python, *words], fix)
+
+    @contextlib.contextmanager
+    def tidying(self, patterns: Sequence[str] = _BY_PRODUCTS) -> Iterator[None]:
+        """Remove the files that installers add to the checkout, which the gate takes as changes."""
+        before = set(_matches(self.layout.root, patterns))
+        try:
+            yield
+        finally:
+            for path in set(_matches(self.layout.root, patterns)) - before:
+                if path.is_dir():
+                    shutil.rmtree(path)
+                else:
+                    path.unlink(missing_ok=True)
+
+    def _sync(self) -> None:
+        command = [*self._uv(), "sync", "--quiet", "--all-packages", "--python", self.python]
+        if self.layout.has("uv.lock"):
+            command.append("--frozen")
+        extras = self.layout.table("project", "optional-dependencies")
+        groups = self.layout.table("dependency-groups")
+        more = [f"--extra={name}" for name in TEST_SETS if name in extras]
+        more += [f"--group={name}" for name in TEST_SETS if name in groups]
+        if not more or not self._succeeds([*command, *more]):  # they may conflict with each other
+            self._run(command)
+        # uv installs only a project with a build system, while pip also accepts a `setup.py`.
+        if self.layout.is_package and not self.layout.table("build-system"):
+            self.add(["--no-deps", "--editable", "."])
+
+    def _poetry(self) -> None:
+        command = [self._poetry_program(), "install", "--no-interaction", "--no-ansi"]
+        self._run([*command, "--no-root"])
+        # Applications often declare no package that Poetry could install.
+        if not self._succeeds([*command, "--only-root"]):
+            warn("Poetry cannot install the project itself, so it is imported from the checkout")
+
+    def _requirements(self) -> None:
+        layout = self.layout
+        words = [word for name in layout.requirement_files for word in ("-r", name)]
+        if not layout.uses_uv:
+            groups = layout.table("dependency-groups")
+            words += [f"--group={name}" for name in ("dev", *TEST_SETS) if name in groups]
+            if layout.is_package or layout.name:
+                words += ["--editable", f".[{','.join(TEST_SETS)}]"]
+        if words:
+            self.add(words)
+
+    def _uv(self) -> list[str]:
+        """Return the command for a version of uv that the project accepts."""
+        required = self.layout.table("tool", "uv").get("required-version")
+        if not isinstance(required, str):
+            return [find_uv()]
+        wanted = f"uv=={required}" if required[:1].isdigit() else f"uv{required}"
+        return [self._tool("uv", wanted)]
+
+    def _poetry_program(self) -> str:
+        own = shutil.which("poetry", path=self.environment.get("PATH"))
+        return own or self._tool("poetry", POETRY)
+
+    def _tool(self, name: str, requirement: str) -> str:
+        """Install a program apart from the project, and return its path."""
+        program = self.tools / "bin" / name
+        if not program.exists():
+            command = [find_uv(), "tool", "install", "--quiet", "--directory", str(self.tools)]
+            self.tools.mkdir(parents=True, exist_ok=True)
+            folders = {"UV_TOOL_DIR": str(self.tools), "UV_TOOL_BIN_DIR": str(program.parent)}
+            other = dataclasses.replace(self, environment={**self.environment, **folders})
+            other._run([*command, "--python", sys.executable, requirement])
+        return str(program)
+
+    def _run(self, command: list[str], fix: str = _FIX) -> None:
+        if not self._succeeds(command):
+            shown = shlex.join([pathlib.Path(command[0]).name, *command[1:2]])
+            raise FarmError(f"cannot install the project, because `{shown}` failed: {fix}")
+
+    def _succeeds(self, command: list[str]) -> bool:
+        variables = {key: value for key, value in self.environment.items() if key not in _UNSET}
+        folders = [pathlib.Path(self.python).parent, self.tools / "bin", variables.get("PATH", "")]
+        variables["PATH"] = os.pathsep.join(map(str, [*folders, pathlib.Path(find_uv()).parent]))
+        variables |= {"UV_PYTHON": self.python, "UV_PROJECT_ENVIRONMENT": str(self.prefix)}
+        variables.pop("VIRTUAL_ENV", None)
+        if (self.prefix / "pyvenv.cfg").exists():
+            variables["VIRTUAL_ENV"] = str(self.prefix)
+        sys.stderr.flush()
+        try:
+            done = subprocess.run(
+                command,
+                cwd=self.layout.root,
+                env=variables,
+                stdin=subprocess.DEVNULL,
+                timeout=LIMIT_S,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            raise FarmError(f"the installation took over {LIMIT_S:.0f} s: {_FIX}") from None
+        return done.returncode == 0
+
+
+def _matches(root: pathlib.Path, patterns: Sequence[str]) -> Iterator[pathlib.Path]:
+    """Yield the files and folders with such names, outside hidden folders and environments."""
+    for name, folders, files in os.walk(root):
+        paths = [pathlib.Path(name, one) for one in (*folders, *files)]
+        yield from (path for path in paths if any(map(path.match, patterns)))
+        is_foreign = "pyvenv.cfg" in files or name.endswith("/node_modules")
+        folders[:] = [one for one in folders if not (is_foreign or one.startswith("."))]
