@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pathlib
 import shutil
 import sys
 from typing import Final, NoReturn
@@ -12,7 +13,7 @@ from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.reports.action import artifacts, github, lookup, say, step, subjects
 from fuzzfarm.reports.action.asked import Asked, read, within_job_limit
 from fuzzfarm.reports.action.merge import merge
-from fuzzfarm.reports.action.project import environment
+from fuzzfarm.reports.action.project import checkout, environment
 from fuzzfarm.reports.action.publish import publish, publish_own
 from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
@@ -29,7 +30,9 @@ def main(arguments: list[str]) -> int:
     """
     try:
         masking.begin()
-        _run(read(os.environ), arguments)
+        caches = checkout.CACHES if SWITCHED in arguments else ()
+        with checkout.removing_new(pathlib.Path.cwd(), caches):
+            _run(read(os.environ), arguments)
     except FarmError as error:
         say.error(str(error))
         _set_outputs({"code": str(error.exit_code)})

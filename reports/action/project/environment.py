@@ -50,8 +50,7 @@ def prepare(asked: Asked, environment: Mapping[str, str]) -> Project:
     elif found is None:
         installer.install_project()
     if asked.requirements:
-        with installer.tidying():
-            installer.add(asked.requirements, "see the log above, and correct the input `with`")
+        installer.add(asked.requirements, "see the log above, and correct the input `with`")
     is_automatic = found is None and not asked.install
     project = Project(python, _sources(installer, is_automatic))
     (asked.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
@@ -84,8 +83,7 @@ def _sources(installer: Installer, is_automatic: bool) -> tuple[str, ...]:
     if layout.name in found.packages and layout.name:
         release = f"{layout.name} {found.packages[layout.name]}"
         if is_automatic and layout.is_package:  # a dependency or the input `with` has replaced it
-            with installer.tidying():
-                installer.add(["--no-deps", "--reinstall", "--editable", "."])
+            installer.add(["--no-deps", "--reinstall", "--editable", "."])
             return ()
         if not is_automatic:
             warn(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import os
 import pathlib
@@ -10,10 +9,11 @@ import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.reports.action.github import warn
+from fuzzfarm.reports.action.project.checkout import INSTALLATION, LOCK_FILES, removing_new
 from fuzzfarm.reports.action.project.layout import Layout
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.uv_program import find_uv
@@ -24,7 +24,6 @@ TEST_SETS: Final = ("test", "tests", "testing")
 LIMIT_S: Final = 3600.0
 """The time limit of one installation command, which may have to compile the project."""
 _FIX: Final = "see the log above, or give the action's input `install` a command that works"
-_BY_PRODUCTS: Final = ("uv.lock", "poetry.lock", ".eggs", "*.egg-info")
 _UNSET: Final = ("GITHUB_TOKEN", "UV_SYSTEM_PYTHON", "UV_FROZEN", "UV_LOCKED", "UV_NO_SYNC")
 
 
@@ -52,7 +51,7 @@ class Installer:
     def install_project(self) -> None:
         """Install the project and the dependencies of its tests, from its lock file if any."""
         is_locked = self.layout.is_locked
-        with self.tidying():
+        with removing_new(self.layout.root, INSTALLATION):
             if self.layout.uses_poetry:
                 self._poetry()
                 return
@@ -68,26 +67,15 @@ class Installer:
         if "poetry" in command:
             self._poetry_program()
         # An installation that the user chose may depend on its `.egg-info` folder.
-        with self.tidying(("uv.lock", "poetry.lock")):
+        with removing_new(self.layout.root, LOCK_FILES):
             if not self._succeeds(["bash", "-eo", "pipefail", "-c", command]):
                 raise FarmError("the command in the input `install` failed: see the log above")
 
     def add(self, words: Sequence[str], fix: str = _FIX) -> None:
         """Run `uv pip install` with these arguments."""
-        self._run([*self._uv(), "pip", "install", "--quiet", "--python", self.python, *words], fix)
-
-    @contextlib.contextmanager
-    def tidying(self, patterns: Sequence[str] = _BY_PRODUCTS) -> Iterator[None]:
-        """Remove the files that installers add to the checkout, which the gate takes as changes."""
-        before = set(_matches(self.layout.root, patterns))
-        try:
-            yield
-        finally:
-            for path in set(_matches(self.layout.root, patterns)) - before:
-                if path.is_dir():
-                    shutil.rmtree(path)
-                else:
-                    path.unlink(missing_ok=True)
+        command = [*self._uv(), "pip", "install", "--quiet", "--python", self.python, *words]
+        with removing_new(self.layout.root, INSTALLATION):
+            self._run(command, fix)
 
     def _sync(self) -> None:
         command = [*self._uv(), "sync", "--quiet", "--all-packages", "--python", self.python]
@@ -170,12 +158,3 @@ class Installer:
         except subprocess.TimeoutExpired:
             raise FarmError(f"the installation took over {LIMIT_S:.0f} s: {_FIX}") from None
         return done.returncode == 0
-
-
-def _matches(root: pathlib.Path, patterns: Sequence[str]) -> Iterator[pathlib.Path]:
-    """Yield the files and folders with such names, outside hidden folders and environments."""
-    for name, folders, files in os.walk(root):
-        paths = [pathlib.Path(name, one) for one in (*folders, *files)]
-        yield from (path for path in paths if any(map(path.match, patterns)))
-        is_foreign = "pyvenv.cfg" in files or name.endswith("/node_modules")
-        folders[:] = [one for one in folders if not (is_foreign or one.startswith("."))]
