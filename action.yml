@@ -32,7 +32,7 @@ inputs:
     description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
     default: "false"
   public-key:
-    description: Encrypt private crashes to this age public key, so that they can be kept in the cache and the artifact.
+    description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/private-crashes.md.
     default: ""
 
 outputs:
@@ -121,7 +121,7 @@ runs:
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
         FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
         GITHUB_TOKEN: ${{ (inputs.mode == 'publish' || inputs.mode == 'merge') && github.token || '' }}
-      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh"'
+      run: exec "$GITHUB_ACTION_PATH/reports/action/start.sh" # the runner signals only this process
 
     - name: File issues
       id: issues

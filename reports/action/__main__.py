@@ -9,7 +9,11 @@ from fuzzfarm.targets.support import farm_packages, output_streams
 if __name__ == "__main__":
     # In the project's interpreter, this must precede the first import of a library such as click.
     farm_packages.prefer_own_libraries()
-    from fuzzfarm.reports.action.dispatch import main
+    from fuzzfarm.harness import signals
+    from fuzzfarm.reports.action.dispatch import SWITCHED, main
 
     output_streams.install()
-    sys.exit(main(sys.argv[1:]))
+    if SWITCHED not in sys.argv:
+        sys.exit(main(sys.argv[1:]))
+    # A cancelled job must still save its results, so a signal only stops the running command.
+    sys.exit(signals.run(lambda: main(sys.argv[1:]), held=True))

@@ -57,7 +57,7 @@ def _run(asked: Asked, arguments: list[str]) -> None:
         _continue_in(project, arguments)
     elif asked.mode == "merge":
         code, page = merge(asked, os.environ)
-        _set_outputs({"code": str(code)})
+        _set_outputs({"code": str(code), "upload": "true"})
         say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     else:
         _fuzz(within_job_limit(asked, os.environ, github.warn))

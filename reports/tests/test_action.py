@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -125,14 +126,110 @@ def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
 @pytest.mark.nightly
 def test_a_pull_request_is_gated(project, tmp_path) -> None:
     """A planted bug fails it, and an innocent change passes; nothing is kept of either."""
-    hub = Github(tmp_path / "hub", "http://127.0.0.1:9", TOKEN, "me/prices")
     commit(project, RIGHT)
-    for condition, failed in ((WRONG, True), (RIGHT, False)):
-        commit(project, condition)
+    with serving(repo="me/prices") as server:
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        for condition, failed in ((WRONG, True), (RIGHT, False)):
+            commit(project, condition)
+            done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
+            assert done.failed is failed, done.log
+            assert ("crash-c787e607588d  new" in done.summary) is failed
+        (project / "README.md").write_text("Prices", encoding="utf-8")
+        commit(project, RIGHT)
         done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
-        assert done.failed is failed, done.log
-        assert ("crash-c787e607588d  new" in done.summary) is failed
+    assert not done.failed
+    assert "may affect every target" not in done.log, "a generated lock file counts as a change"
     assert not (hub.folder / "caches").exists()
+
+
+SEPARATE_JOBS = """
+jobs:
+  fuzz:
+    steps:
+      - uses: actions/checkout@COMMIT
+      - uses: OWNER/fuzzfarm@COMMIT
+        with: {select: price --executions 2000, name: price}
+  publish:
+    steps:
+      - uses: actions/checkout@COMMIT
+      - run: echo "IMPORTED=$RUNNER_TEMP/imported" >>"$GITHUB_ENV"
+      - uses: OWNER/fuzzfarm@COMMIT
+        with: {mode: publish, with: .}
+"""
+MERGE = """
+  merge:
+    steps:
+      - uses: actions/checkout@COMMIT
+      - uses: OWNER/fuzzfarm@COMMIT
+        with: {mode: merge, name: night}
+"""
+TRIPWIRE = """import os
+
+if "IMPORTED" in os.environ:
+    open(os.environ["IMPORTED"], "w").close()
+"""
+
+
+def test_one_artifact_is_published_without_running_the_project(project, tmp_path) -> None:
+    for name in ("fuzz_targets/__init__.py", "venv.py", "sitecustomize.py"):
+        (project / name).write_text(TRIPWIRE, encoding="utf-8")
+    commit(project, WRONG)
+    with serving(repo="me/prices", apps=frozenset({"farm-bot"})) as server:
+        done = Github(tmp_path / "hub", server.url, TOKEN, server.repo).play(project, SEPARATE_JOBS)
+    assert done["publish"].outputs["code"] == "0", done["publish"].log
+    (issue,) = server.issues.values()
+    assert "any text is a price, or refused" in issue["body"]
+    assert "def test_crash_" in issue["body"]
+    ((run,),) = [log["runs"] for log in server.alerts]
+    assert (run["automationDetails"], len(run["results"])) == ({"id": "fuzzfarm/price/"}, 1)
+    assert not (done["publish"].temporary / "imported").exists()
+    assert not (done["publish"].temporary / "fuzzfarm" / "project").exists()
+
+
+@pytest.mark.nightly
+def test_one_artifact_is_merged(project, tmp_path) -> None:
+    (project / "tests" / "test_prices.py").unlink()
+    commit(project, RIGHT)
+    workflow = SEPARATE_JOBS.partition("  publish:")[0] + MERGE
+    with serving(repo="me/prices") as server:
+        done = Github(tmp_path / "hub", server.url, TOKEN, server.repo).play(project, workflow)
+    assert done["merge"].outputs["code"] == "0", done["merge"].log
+    assert "passed" in done["merge"].summary
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("in_one_job", [True, False])
+def test_a_deleted_issue_is_not_filed_again(project, tmp_path, in_one_job) -> None:
+    commit(project, WRONG)
+    one_job = WORKFLOW.replace("{issues: true}", "{issues: true, select: price --executions 2000}")
+    workflow = one_job if in_one_job else SEPARATE_JOBS
+    with serving(repo="me/prices", apps=frozenset({"farm-bot"})) as server:
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        hub.play(project, workflow)
+        del server.issues[1]
+        done = hub.play(project, workflow)
+    assert server.issues == {}
+    assert "#1 was deleted or moved" in done["fuzz" if in_one_job else "publish"].log
+
+
+@pytest.mark.nightly
+def test_a_job_restores_only_its_own_cache(project, tmp_path) -> None:
+    """The entries of earlier versions of the action are restored too."""
+    commit(project, RIGHT)
+
+    def corpus_of(name: str) -> str:
+        inputs = f"{{name: {name}, select: price --executions 200}}"
+        done = hub.play(project, WORKFLOW.replace("{issues: true}", inputs))["fuzz"]
+        return done.outputs["corpus"]
+
+    with serving(repo="me/prices") as server:
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        assert corpus_of("kv-stress") == "new"
+        shutil.copytree(hub.cache("fuzzfarm|kv-stress|1-1"), hub.cache("fuzzfarm-kv-stress-1-1"))
+        assert corpus_of("kv") == "new"
+        shutil.rmtree(hub.cache("fuzzfarm|kv-stress|1-1"))
+        assert (corpus_of("kv-stress"), corpus_of("kv")) == ("restored", "restored")
+    assert hub.cache("fuzzfarm|kv-stress|3-1").is_dir()
 
 
 LEMON = '''"""A target that is new, and has a bug."""
@@ -215,5 +312,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     assert [title[: len(one)] for title, one in zip(titles, beginnings, strict=True)] == beginnings
     page = max(hub.folder.glob("artifacts/*/fuzzfarm-night/reports/index.html")).read_text()
     assert "100 a second" in page
-    (sarif,) = server.alerts
-    assert len(sarif["runs"][0]["results"]) == 5
+    runs = {one["runs"][0]["automationDetails"]["id"]: one["runs"][0] for one in server.alerts}
+    assert sum(len(run["results"]) for run in runs.values()) == 5
+    assert "fuzzfarm/lemon/" in runs
+    assert "fuzzfarm/path-policy/" not in runs

@@ -52,7 +52,7 @@ def test_their_scripts_are_sound(path: pathlib.Path) -> None:
     scripts = [step["run"] for part in parts for step in part["steps"] if "run" in step]
     assert scripts
     # Expressions are no shell; those in `run` would be a hole, which the test above finds.
-    run("shellcheck", "--shell", "bash", "-", text="\n".join(scripts))
+    run("shellcheck", "--shell", "bash", "-", text="\n".join(f"(\n{one}\n)" for one in scripts))
 
 
 def test_the_scripts_in_files_are_sound() -> None:

@@ -1,0 +1,123 @@
+"""The action runs the checkout's code with the project's own dependencies, in every layout."""
+
+from __future__ import annotations
+
+import pathlib
+import subprocess
+import sys
+import venv
+
+import pytest
+
+from fuzzfarm.reports.action.project import earlier, layout, versions
+from fuzzfarm.reports.tests.layouts import LAYOUTS, OLD_POETRY, TOO_OLD, Layout, pep_621
+from fuzzfarm.reports.tests.player import Github, Machine
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.triage.tests.github_server import TOKEN, serving
+
+QUICK = ("tomlkit",)
+
+
+def play(project: Layout, folder: pathlib.Path) -> Machine:
+    with serving(repo="me/prices") as server:
+        hub = Github(folder / "hub", server.url, TOKEN, server.repo)
+        return hub.play(project.write(folder / "project"), project.workflow)["fuzz"]
+
+
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=[pytest.mark.nightly] * (name not in QUICK)) for name in LAYOUTS],
+)
+def test_the_planted_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
+    project = LAYOUTS[name]
+    done = play(project, tmp_path)
+    assert (done.outputs["code"], done.outputs["new-crashes"]) == ("1", "1"), done.log
+    assert ", ".join(project.versions) in done.summary
+    assert ("environment of an earlier step" in done.log) == bool(project.steps)
+    assert "installing the subjects" not in done.log
+    status = ["git", "status", "--porcelain", "--ignored"]
+    assert project.steps or subprocess.check_output(status, cwd=done.workspace) == b""
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("project", "code", "cause"),
+    [
+        (TOO_OLD, "3", ".python-version asks for 3.10"),
+        (Layout({}, inputs={"install": "false"}), "2", "the input `install` failed"),
+        (Layout({}, inputs={"mode": "publish"}), "3", "no job of this run uploaded an artifact"),
+        (Layout({}, inputs={"name": "a|b"}), "2", "invalid name input"),
+    ],
+)
+def test_a_mistake_is_one_line(project: Layout, code: str, cause: str, tmp_path) -> None:
+    done = play(project, tmp_path)
+    (error,) = [line for line in done.log.splitlines() if line.startswith("::error::")]
+    assert (done.failed, done.outputs["code"]) == (True, code)
+    assert cause in error
+    assert "Traceback" not in done.log
+
+
+@pytest.mark.nightly
+def test_a_selected_subject_is_installed(tmp_path: pathlib.Path) -> None:
+    done = play(Layout({}, inputs={"select": "sql@sqlglot --executions 20"}), tmp_path)
+    assert done.outputs["code"] in ("0", "1"), done.log
+    assert "@sqlglot" in done.summary
+
+
+def checkout(folder: pathlib.Path, files: dict[str, str]) -> layout.Layout:
+    for name, text in files.items():
+        (folder / name).write_text(text, encoding="utf-8")
+    return layout.read(folder)
+
+
+@pytest.mark.parametrize(
+    ("files", "wanted", "fitting"),
+    [
+        ({}, "", ["3.12.3"]),
+        ({".python-version": "# ours\n3.13\n"}, "", ["3.13.1"]),
+        ({".python-version": "3.10"}, "3.14", ["3.14.0"]),
+        ({"pyproject.toml": '[project]\nrequires-python = ">=3.13"'}, "", ["3.13.1", "3.14.0"]),
+        ({"pyproject.toml": '[project]\nrequires-python = ">=3.15"'}, "", ["3.15.0"]),
+        ({"pyproject.toml": OLD_POETRY.replace("^3.9", "~3.11")}, "", ["3.11.7"]),
+        ({"setup.py": 'setup(python_requires=">=3.8, <3.12")'}, "", ["3.11.7"]),
+    ],
+)
+def test_the_python_suits_the_project_and_the_farm(files, wanted, fitting, tmp_path) -> None:
+    request = versions.choose(checkout(tmp_path, files), wanted, "3.12.3")
+    offered = ("3.10.9", "3.11.7", "3.12.3", "3.13.1", "3.14.0", "3.15.0")
+    assert [one for one in offered if versions.satisfies(one, request)] == fitting
+
+
+def test_an_unusable_python_is_rejected(tmp_path: pathlib.Path) -> None:
+    project = checkout(tmp_path, {".python-version": "3.10"})
+    with pytest.raises(MissingError, match=r"\.python-version asks for 3\.10: set"):
+        versions.choose(project, "", "3.12.3")
+    with pytest.raises(FarmError, match="invalid python-version input 'newest'"):
+        versions.choose(project, "newest", "3.12.3")
+
+
+@pytest.mark.parametrize(
+    ("installed", "is_locked", "as_venv", "on_path"),
+    [
+        ((), False, False, False),
+        (("poetry-2.0",), False, False, False),
+        (("idna-3.6",), False, True, True),
+        (("idna-3.6",), True, True, False),
+        (("idna-3.7",), False, True, False),
+    ],
+)
+def test_only_a_prepared_environment_is_used(
+    installed, is_locked, as_venv, on_path, tmp_path
+) -> None:
+    files = {"pyproject.toml": pep_621("idna==3.6")} | ({"uv.lock": ""} if is_locked else {})
+    project, prefix = checkout(tmp_path, files), tmp_path / "environment"
+    venv.create(prefix, symlinks=True)
+    (packages,) = prefix.glob("lib/*/site-packages")
+    for package in installed:
+        (packages / f"{package}.dist-info").mkdir()
+        metadata = "Name: {}\nVersion: {}\n".format(*package.split("-"))
+        (packages / f"{package}.dist-info" / "METADATA").write_text(metadata, encoding="utf-8")
+    active = {"VIRTUAL_ENV": str(prefix), "PATH": ""}
+    assert bool(earlier.find(project, "", active)) == as_venv
+    assert bool(earlier.find(project, "", {"PATH": str(prefix / "bin")})) == on_path
+    assert earlier.find(project, f"3.{sys.version_info.minor + 1}", active) is None
