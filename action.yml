@@ -150,8 +150,9 @@ runs:
         path: ${{ runner.temp }}/fuzzfarm/kept/issues
         key: fuzzfarm.issues|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
 
+    # If the step failed early, the restored files have not been screened for private crashes.
     - name: Upload the corpus, crashes and reports
-      if: always() && inputs.mode != 'publish'
+      if: always() && (inputs.mode == 'release' || steps.farm.outputs.upload == 'true')
       continue-on-error: true
       uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
       with:

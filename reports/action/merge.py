@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import artifacts, github, history
+from fuzzfarm.reports.action import artifacts, github, history, privacy
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
@@ -23,6 +23,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
 
     A planned job that uploaded no results counts as failed.
     """
+    privacy.screen_arrived(asked, environment)
     arrived = artifacts.arrived(asked)
     planned = plan(discover(), settings())
     results = [_result(job, arrived.get(job.name)) for job in planned]

@@ -11,7 +11,7 @@ from collections.abc import Collection, Mapping
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import artifacts, github, issue_numbers
+from fuzzfarm.reports.action import artifacts, github, issue_numbers, privacy
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, Registry, discover
@@ -35,6 +35,7 @@ def publish(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
             "name the fuzzing jobs in this job's `needs`, and check their logs"
         )
     _use_descriptions(asked.folder / "descriptions", arrived.values())
+    privacy.screen_arrived(asked, environment)
     home = open_home(asked.home)
     kept = [str(one / "kept") for one in arrived.values() if (one / "kept" / "crashes").is_dir()]
     code, _ = follow("triage", "import", *kept, "--home", str(home.root)) if kept else (0, "")

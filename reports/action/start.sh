@@ -45,6 +45,10 @@ if [ ! -x "$farm/bin/fuzz" ]; then
   install release,s3,triage
 fi
 
+if [ -n "${FUZZFARM_PUBLIC_KEY:-}" ] && ! "$farm/bin/python" -I -c 'import pyrage' 2>/dev/null; then
+  install age
+fi
+
 if [ "${1:-}" = subjects ]; then
   install all
   exit
