@@ -66,7 +66,7 @@ def _build(
     portable = []
     for name, found in zip(names, own, strict=True):
         allowed = ranges.get(name, SpecifierSet())
-        pythons = SpecifierSet(found.metadata["Requires-Python"] or "")
+        pythons = SpecifierSet(",".join(found.metadata.get_all("Requires-Python") or ()))
         fits = allowed.contains(found.version, prereleases=True) and python.version in pythons
         if name == "fuzzfarm" or (fits and _is_portable(found)):
             portable.append(found)
