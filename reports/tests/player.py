@@ -185,6 +185,7 @@ class Machine:
             "GITHUB_API_URL": self.hub.api,
             "GITHUB_REPOSITORY": self.hub.repository,
             "GITHUB_EVENT_NAME": self.github["event_name"],
+            "GITHUB_BASE_REF": "main" if self.github["event_name"] == "pull_request" else "",
             "GITHUB_RUN_ID": self.github["run_id"],
             "GITHUB_OUTPUT": str(out),
             "GITHUB_STEP_SUMMARY": str(summary),

@@ -127,18 +127,16 @@ def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
 def test_a_pull_request_is_gated(project, tmp_path) -> None:
     """A planted bug fails it, and an innocent change passes; nothing is kept of either."""
     commit(project, RIGHT)
+    subprocess.run(["git", "-C", project, "checkout", "-qb", "change"], check=True)
     with serving(repo="me/prices") as server:
         hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
-        for condition, failed in ((WRONG, True), (RIGHT, False)):
+        for condition, failed in ((WRONG, True), (f"({RIGHT})", False)):
             commit(project, condition)
             done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
             assert done.failed is failed, done.log
             assert ("crash-c787e607588d  new" in done.summary) is failed
-        (project / "README.md").write_text("Prices", encoding="utf-8")
-        commit(project, RIGHT)
-        done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
-    assert not done.failed
-    assert "may affect every target" not in done.log, "a generated lock file counts as a change"
+            assert "prices.py" in done.log
+            assert "uv.lock" not in done.log, "a generated lock file counts as a change"
     assert not (hub.folder / "caches").exists()
 
 
