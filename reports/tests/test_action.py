@@ -134,7 +134,7 @@ def test_a_pull_request_is_gated(project, tmp_path) -> None:
             commit(project, condition)
             done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
             assert done.failed is failed, done.log
-            assert ("crash-c787e607588d  new" in done.summary) is failed
+            assert ("crash-c7159de14f75  new" in done.summary) is failed
             assert "prices.py" in done.log
             assert "uv.lock" not in done.log, "a generated lock file counts as a change"
     assert not (hub.folder / "caches").exists()
