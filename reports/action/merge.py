@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import pathlib
 from collections.abc import Mapping
-from typing import Final
 
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import github, history, privacy
+from fuzzfarm.reports.action import artifacts, github, history, privacy
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
@@ -16,9 +15,6 @@ from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.results import Result, result
 from fuzzfarm.targets.discovery.registry import discover
-
-ARTIFACT: Final = "fuzzfarm-"
-"""Prefix of the names of the artifacts that the jobs upload."""
 
 
 def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
@@ -28,9 +24,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     A planned job that uploaded no results counts as failed.
     """
     privacy.screen_arrived(asked, environment)
-    arrived = {
-        folder.name.removeprefix(ARTIFACT): folder for folder in asked.arrived.glob(f"{ARTIFACT}*")
-    }
+    arrived = artifacts.arrived(asked)
     planned = plan(discover(), settings())
     results = [_result(job, arrived.get(job.name)) for job in planned]
     home = open_home(asked.home)
@@ -45,7 +39,7 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     remote = str(asked.kept / "corpus")
     push_code, _ = follow("fuzz", "corpus", "push", remote, "--home", str(home.root))
     history.write_pages(asked, home)
-    links = github.links(environment, ARTIFACT)
+    links = github.links(environment, artifacts.ARTIFACT)
     code = table.exit_code(results) or import_code or push_code or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)
 

@@ -14,6 +14,8 @@ import sys
 import zlib
 from collections.abc import Iterator
 
+from fuzzfarm.reports.action.dispatch import SWITCHED
+
 PROJECT = """[project]
 name = "images"
 version = "1.0"
@@ -98,7 +100,7 @@ def start(
         },
     }
     process = subprocess.Popen(
-        [sys.executable, "-m", "fuzzfarm.reports.action"],
+        [sys.executable, "-m", "fuzzfarm.reports.action", SWITCHED],
         cwd=project,
         env=environment,
         stdout=subprocess.PIPE,
