@@ -60,9 +60,16 @@ class Incidence:
 class Counters:
     """A view of the 8-bit edge counters in atheris's native library."""
 
+    is_complete = True
+    """Whether every branch is being counted; see `TracedCounters`."""
+
     def __init__(self, address: int, used: ctypes.c_int) -> None:
         self._address = address
         self._used = used
+
+    def count_all(self) -> bool:
+        """Return True, because atheris always counts every branch."""
+        return True
 
     def copy(self) -> bytes:
         """Return a copy of the counters of the current execution so far."""
@@ -119,7 +126,10 @@ def _names_counters(library: pathlib.Path) -> bool:
 def hear_landmarks() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
-    if module is None or not sys_monitoring.has_atheris():
+    if module is None:
+        return
+    if not sys_monitoring.has_atheris():
+        module.listen(sys_monitoring.reach)
         return
     import atheris
 

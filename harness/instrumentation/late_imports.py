@@ -10,7 +10,7 @@ import contextlib
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
-from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
 from fuzzfarm.targets.support.unpatched import unpatched
 
 Function = TypeVar("Function", bound=Callable[..., None])
@@ -39,7 +39,7 @@ def observed(execute: Function) -> Function:
 
     def execute_late(*arguments: Any) -> None:
         global _depth  # noqa: PLW0603 - see `begin`
-        before = branch_counts.save()
+        before, traced = branch_counts.save(), traced_counts.save()
         _depth += 1
         try:
             execute(*arguments)
@@ -50,5 +50,6 @@ def observed(execute: Function) -> Function:
             with contextlib.suppress(RecursionError, MemoryError):  # the import itself succeeded
                 learn()
         branch_counts.restore(before)
+        traced_counts.restore(traced)
 
     return cast(Function, execute_late)

@@ -18,6 +18,7 @@ from fuzzfarm.harness.instrumentation import (
     import_hook,
     omissions,
     patch_cache,
+    sys_monitoring,
 )
 from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
 from fuzzfarm.harness.instrumentation.variants import sources
@@ -100,6 +101,8 @@ def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> N
         # A frozen module has no file name, and a replay must show the same frames.
         is_frozen = own.co_filename != path
         function.__code__ = patch_cache.renamed(code, own.co_filename) if is_frozen else code
+        if is_frozen and not sys_monitoring.has_atheris():
+            sys_monitoring.watch(function.__code__)
         if name.partition(".")[0] in sys.stdlib_module_names:
             _shared.append((function, own))
     omissions.report("function", sorted(set(changed)), CHANGED)

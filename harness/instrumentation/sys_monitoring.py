@@ -1,12 +1,15 @@
 """Traces a subject's branches with `sys.monitoring` when atheris is not available.
 
-Only the code objects passed to `watched` slow down, and the rest of the process runs at full speed.
-This needs Python 3.12 or later.
+Only the functions that were passed to `marked` and `watch` slow down. Python 3.11 has no
+`sys.monitoring`, so there `sys.settrace` reports the steps between lines, which is much slower.
 """
 
 from __future__ import annotations
 
 import functools
+import importlib.util
+import inspect
+import os
 import sys
 import types
 from collections.abc import Callable
@@ -14,70 +17,159 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import MissingError
 
+VARIABLE: Final = "FUZZ_ATHERIS"
+"""The environment variable whose value `off` makes the farm work as if atheris were missing."""
+MONITORING: Final[Any] = getattr(sys, "monitoring", None)
+MECHANISM: Final = "sys.monitoring" if MONITORING else "sys.settrace"
+ENTRY: Final = -1
+"""The destination that is reported when a function is entered."""
+CUSTOM: Final = "__custom_coverage__"
+"""The mark under which custom coverage features are reported."""
+
+Branched = Callable[[types.CodeType, int, int], object]
+"""A callback for a branch, which takes the code, the source and the destination."""
+Entered = Callable[[types.CodeType, int], object]
+
 _NAME: Final = "fuzzfarm.branches"
 _FREE: Final = (3, 4, 5, 2)
 """The tool IDs to try: those that the standard library does not reserve, and then the
 profiler's."""
-_watched: list[types.CodeType] = []
-"""The watched code objects. They are kept alive because `_numbers` identifies them by address."""
-_numbers: dict[int, int] = {}
-"""The number of each code object, keyed by its address. The number is the same in each process."""
+_numbers: Final[dict[str, int]] = {CUSTOM: 1 << 40}
+"""The first branch number of each function, by its mark. It is the same in each process."""
+_branched: Branched | None = None
+_tracer: Any = None
+"""The function for `sys.settrace`, on Python 3.11."""
+
+
+def finds_atheris() -> bool:
+    """Return whether atheris is installed and not switched off, without importing it."""
+    if os.environ.get(VARIABLE) == "off":
+        return False
+    return sys.modules.get("atheris") is not None or importlib.util.find_spec("atheris") is not None
 
 
 @functools.cache
 def has_atheris() -> bool:
     """Return whether atheris can be imported."""
+    if os.environ.get(VARIABLE) == "off":
+        return False
     try:
         import atheris  # noqa: F401 - only tests the import
-    except ImportError:
+    except Exception:  # on a Python that it does not know, atheris raises RuntimeError
         return False
     return True
 
 
-def watched(code: types.CodeType) -> types.CodeType:
-    """Enable branch events for the code and all nested code, and return it.
+def marked(code: types.CodeType) -> types.CodeType:
+    """Return the code with a unique string, its *mark*, as the last constant of each function.
 
-    `follow` receives the events.
+    Callbacks recognize a function by its mark. Hashing a code object is slow, and `id` raises an
+    audit event, which calls the sandbox.
     """
-    monitoring, tool, events = _monitoring()
+    constants = [marked(one) if type(one) is types.CodeType else one for one in code.co_consts]
+    if code.co_flags & inspect.CO_OPTIMIZED:
+        mark = f"__traced_{len(_numbers)}__"  # `code_words` skips names of this form
+        _numbers[mark] = len(_numbers) + 1 << 40
+        constants.append(mark)
+    return code.replace(co_consts=tuple(constants))
+
+
+def watch(code: types.CodeType) -> None:
+    """Enable the events of all marked functions in the code. A copy of the code needs its own call.
+
+    Raise MissingError if other tools occupy all of `sys.monitoring`.
+    """
+    if MONITORING is None:
+        return
+    tool, events = _tool(), MONITORING.events.PY_START | sum(_branch_events())
     waiting = [code]
-    while waiting:
-        one = waiting.pop()
-        _numbers[id(one)] = len(_watched)
-        _watched.append(one)
-        monitoring.set_local_events(tool, one, functools.reduce(int.__or__, events))
-        waiting += [part for part in one.co_consts if isinstance(part, types.CodeType)]
-    return code
+    for one in waiting:
+        if _is_marked(one):
+            MONITORING.set_local_events(tool, one, events)
+        waiting += [part for part in one.co_consts if type(part) is types.CodeType]
+
+
+def listen(branched: Branched, entered: Entered) -> None:
+    """Make these the callbacks for each branch that is taken and each function that is entered."""
+    global _branched, _tracer  # noqa: PLW0603 - a process has only one set of callbacks
+    _branched = branched
+    if MONITORING is None:
+        _tracer = _line_tracer(branched, entered)
+        sys.settrace(_tracer)
+        return
+    tool = _tool()
+    for event in _branch_events():
+        MONITORING.register_callback(tool, event, branched)
+    MONITORING.register_callback(tool, MONITORING.events.PY_START, entered)
+
+
+def resume() -> None:
+    """Set the trace function again. Python 3.11 removes it when a hang or an error ends in it."""
+    if _tracer is not None and sys.gettrace() is not _tracer:
+        sys.settrace(_tracer)
 
 
 def follow(took: Callable[[int], object]) -> None:
     """Call `took` with an identifying number for each branch taken and each function entered."""
-    monitoring, tool, (begun, *branches) = _monitoring()
+    numbers = _numbers
 
-    def branched(code: types.CodeType, offset: int, to: int) -> None:
-        took(_numbers[id(code)] << 32 ^ offset << 16 ^ to)
+    def branched(code: types.CodeType, source: int, destination: int) -> None:
+        took(numbers[code.co_consts[-1]] + (source << 20) + destination)
 
-    for event in branches:
-        monitoring.register_callback(tool, event, branched)
-    monitoring.register_callback(tool, begun, lambda code, _offset: took(_numbers[id(code)] << 32))
+    def entered(code: types.CodeType, _source: int) -> None:
+        took(numbers[code.co_consts[-1]])
+
+    listen(branched, entered)
 
 
-def _monitoring() -> tuple[Any, int, tuple[int, ...]]:
-    """Return `sys.monitoring`, our tool ID, and the events for function entry and for branches.
+def reach(place: int) -> None:
+    """Report a custom coverage feature as if it were a branch."""
+    if _branched is not None:
+        _branched(_CUSTOM_CODE, place, 0)
 
-    Raise MissingError if the interpreter is too old.
-    """
-    monitoring: Any = getattr(sys, "monitoring", None)
-    if monitoring is None:
-        raise MissingError(
-            "coverage needs either atheris or Python 3.12 or later: pip install atheris"
-        )
-    events = monitoring.events
-    names = [monitoring.get_tool(number) for number in _FREE]
-    if _NAME not in names:
-        monitoring.use_tool_id(_FREE[names.index(None)], _NAME)
-        names = [monitoring.get_tool(number) for number in _FREE]
-    # Python 3.14 replaces the BRANCH event with two events.
-    found = ("BRANCH_LEFT", "BRANCH_RIGHT") if hasattr(events, "BRANCH_LEFT") else ("BRANCH",)
-    branches = [getattr(events, name) for name in found]
-    return monitoring, _FREE[names.index(_NAME)], (events.PY_START, *branches)
+
+_CUSTOM_CODE: Final = reach.__code__.replace(co_consts=(*reach.__code__.co_consts, CUSTOM))
+
+
+def _is_marked(code: types.CodeType) -> bool:
+    constants = code.co_consts
+    return bool(constants) and type(constants[-1]) is str and constants[-1] in _numbers
+
+
+def _line_tracer(branched: Branched, entered: Entered) -> Callable[..., Any]:
+    """Return a function for `sys.settrace` that reports each step between lines as a branch."""
+
+    def on_call(frame: types.FrameType, _event: str, _argument: object) -> Any:
+        code = frame.f_code
+        if not _is_marked(code):
+            return None
+        entered(code, 0)
+        previous = 0
+
+        def on_line(frame: types.FrameType, _event: str, _argument: object) -> None:
+            nonlocal previous
+            offset = frame.f_lasti
+            branched(code, previous, offset)
+            previous = offset
+
+        return on_line
+
+    return on_call
+
+
+@functools.cache
+def _tool() -> int:
+    """Reserve a tool ID of `sys.monitoring` and return it."""
+    for number in _FREE:
+        if MONITORING.get_tool(number) is None:
+            MONITORING.use_tool_id(number, _NAME)
+            return number
+    raise MissingError("other tools occupy all of sys.monitoring: disable a profiler or a debugger")
+
+
+def _branch_events() -> list[int]:
+    """Return the events for branches. Python 3.14 replaces the BRANCH event with two events."""
+    events = MONITORING.events
+    if hasattr(events, "BRANCH_LEFT"):
+        return [events.BRANCH_LEFT, events.BRANCH_RIGHT]
+    return [events.BRANCH]

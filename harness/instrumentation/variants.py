@@ -51,6 +51,15 @@ class Source:
         """Return a version with the same branches that does not report its comparisons."""
         return self._version(self._hooks._replace(compares=False))
 
+    def untraced(self) -> types.CodeType:
+        """Return the rewritten code without anything that reports branches."""
+        try:
+            code = self._rewritten()
+        except Exception:  # Python may reject the rewritten source, although it accepts the real one
+            return self.plain()
+        excluded = jit.compiled_functions(self.path, self.plain) | exclusions.functions_in(self.name)
+        return exclusions.restored(code, self.plain(), excluded) if excluded else code
+
     def _version(self, hooks: Hooks) -> types.CodeType:
         compiled = jit.compiled_functions(self.path, self.plain)
         self._report(compiled, jit.REASON)
@@ -60,19 +69,21 @@ class Source:
             code = self._partly_patched(hooks)
         if excluded := compiled | exclusions.functions_in(self.name):
             code = exclusions.restored(code, self.plain(), excluded)
+        if not sys_monitoring.has_atheris():
+            sys_monitoring.watch(code)
         self.codes.append(code)
         return code
 
     def _patched(self, hooks: Hooks) -> types.CodeType:
         if not sys_monitoring.has_atheris():
-            return sys_monitoring.watched(self._rewritten())
+            return sys_monitoring.marked(self._rewritten())
         return patch_cache.code_of(self.path, self._rewritten, self._makers, hooks)
 
     def _partly_patched(self, hooks: Hooks) -> types.CodeType:
         """Return the code without the rewriting, and with as much instrumentation as possible."""
         plain = self.plain()  # a mistake in the source is raised here, as it is in plain Python
         if not sys_monitoring.has_atheris():
-            return sys_monitoring.watched(plain)
+            return sys_monitoring.marked(plain)
         functions = exclusions.functions_of(plain)
         failing = {one.co_qualname for one in functions if not patch_cache.can_patch(one, hooks)}
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.corpus_claims import Claims
@@ -45,7 +46,15 @@ def reader_of(job: Job) -> str:
     """Return the name under which the job's results are recorded in the corpus index.
 
     This is the subject's name, plus the engine's name if the job does not use the default engine.
-    An input that adds coverage for one engine may add none for another.
+    An input that adds coverage for one engine may add none for another. The same holds for a
+    Python worker with and without atheris.
     """
     name = job.selected.subject_name
-    return name if job.engine is job.usual_engine else f"{name}~{job.engine.name}"
+    if job.engine is not job.usual_engine:
+        name += f"~{job.engine.name}"
+    return f"{name}~traced" if is_traced(job) else name
+
+
+def is_traced(job: Job) -> bool:
+    """Return whether the job's workers get their coverage without atheris."""
+    return job.engine.forking is not None and not sys_monitoring.finds_atheris()

@@ -11,8 +11,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import attached_servers
@@ -61,6 +63,8 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     jobs, missing = make_jobs(selections, registry, home, request.pins, lanes, request.engine)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
+    if any(map(is_traced, jobs)):
+        warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
     _require_consent(jobs, request.consent, warn)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     ends_by_itself = request.executions is not None or suites_only

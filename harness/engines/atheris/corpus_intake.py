@@ -13,7 +13,7 @@ import hashlib
 import os
 import pathlib
 import time
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Final
 
 from fuzzfarm.harness.instrumentation.coverage import features_of
@@ -38,6 +38,8 @@ class Intake:
         self._first = {item.name: item for item in items if item.data}
         # LibFuzzer skips empty files.
         self.backlog.put_back([item for item in items if not item.data])
+        self.receive: Callable[[bytes], None] | None = None
+        """The function that takes further inputs, if the fuzzer does not read them from files."""
         self.options = seed_inputs(spec.folder, spec.store, self._first)
         """The arguments to add to libFuzzer's command line."""
         seeds = sum(1 for folder in spec.seeds for _ in os.scandir(folder))
@@ -52,6 +54,10 @@ class Intake:
         self._judged = 0
         self._reached = self._reached_failing = 0
         self._given: collections.deque[tuple[float, pathlib.Path]] = collections.deque()
+
+    def initial(self) -> list[bytes]:
+        """Return the corpus inputs that are to run before the first mutation."""
+        return [item.data for item in self._first.values()]
 
     def begins(self) -> bool:
         """Return whether libFuzzer's next execution is an initial input, and not yet a mutation."""
@@ -108,9 +114,12 @@ class Intake:
 
         `cost_s` is the CPU time in seconds that the input will take. It defaults to the average.
         """
-        path = self._folder / item.name
-        path.write_bytes(item.data)
-        self._given.append((time.process_time(), path))
+        if self.receive is not None:
+            self.receive(item.data)
+        else:
+            path = self._folder / item.name
+            path.write_bytes(item.data)
+            self._given.append((time.process_time(), path))
         if not item.is_recent:  # libFuzzer already has most recent finds, and skips those
             self.backlog.owe(self._cost_s if cost_s is None else cost_s)
 

@@ -5,12 +5,17 @@ from __future__ import annotations
 import contextlib
 import random
 from collections.abc import Callable
-from typing import Any, Final, cast
+from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
 from fuzzfarm.harness.workers.loading import Mutate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
+
+Bytewise = Callable[[bytes, int], bytes]
+"""A byte-level mutator, which takes an input and the maximum size."""
+Seeded = Callable[[bytes, int, int], bytes]
+"""A mutator that also takes a seed, like libFuzzer's custom mutator."""
 
 TEXT_MUTATION_EVERY: Final = 6
 """The rarity of text mutations: one call in `ways * TEXT_MUTATION_EVERY` applies one."""
@@ -30,7 +35,8 @@ class Sweep:
     forms only slowly.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, reached: Callable[[], int]) -> None:
+        self._reached = reached
         self._left = PATIENCE
         self._before: int | None = None
         """The number of branches reached before the previous input, or None if that input was a
@@ -40,27 +46,25 @@ class Sweep:
     def is_due(self) -> bool:
         """Return whether to generate the next input from scratch. Call this once per input."""
         if self._before is not None:
-            self._left = PATIENCE if branch_counts.reached() > self._before else self._left - 1
+            self._left = PATIENCE if self._reached() > self._before else self._left - 1
             self._before = None
         elif self._left:
-            self._before = branch_counts.reached()
+            self._before = self._reached()
         return self._before is not None
 
 
-def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes]:
+def mixed(mutate: Mutate | None, ways: int, bytewise: Bytewise | None = None) -> Seeded:
     """Return a mutator that mixes the target's mutator with libFuzzer's, deterministically for a
     seed.
 
     One call in `ways` uses libFuzzer's mutator alone, as all calls do if the target has no mutator.
     Another one in `ways` applies libFuzzer's byte-level mutation to the target's result, because a
-    grammar's output is too well-formed.
+    grammar's output is too well-formed. Without atheris, `bytewise` replaces libFuzzer's mutator.
     """
-    import atheris
-
+    sweep = Sweep(branch_counts.reached if bytewise is None else traced_counts.reached)
+    plain = bytewise or _libfuzzer_mutator()
     rng = random.Random()
     draw = drawing.from_random(rng)
-    library: Any = atheris  # `Fuzz` replaces `atheris.Mutate`, so look it up on each call
-    sweep = Sweep()
     late = _late_words()
 
     def choose(data: bytes, max_size: int, seed: int) -> bytes:
@@ -78,12 +82,24 @@ def mixed(mutate: Mutate | None, ways: int) -> Callable[[bytes, int, int], bytes
             if (made := text_mutations.twisted(draw, data, max_size)) != data and made:
                 return made
         if way == 0 or mutate is None:
-            return cast(bytes, library.Mutate(data, max_size))
+            return plain(data, max_size)
         rng.seed(seed)
         made = _checked(mutate, data, max_size, rng)
-        return cast(bytes, library.Mutate(made, max_size)) if way == 1 and made else made
+        return plain(made, max_size) if way == 1 and made else made
 
     return choose
+
+
+def _libfuzzer_mutator() -> Bytewise:
+    import atheris
+
+    library: Any = atheris
+
+    def mutate(data: bytes, max_size: int) -> bytes:
+        made: bytes = library.Mutate(data, max_size)  # `Fuzz` replaces `atheris.Mutate`
+        return made
+
+    return mutate
 
 
 def _late_words() -> list[bytes]:

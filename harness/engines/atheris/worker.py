@@ -2,12 +2,13 @@
 
 libFuzzer's output goes to the statistics pipe. The stdout and stderr of the code under test go to
 the job's log. SIGTERM ends the process immediately, because new corpus inputs and failures are
-already on disk or in the pipe.
+already on disk or in the pipe. If atheris cannot be imported, `python_loop` replaces libFuzzer.
 """
 
 from __future__ import annotations
 
 import collections
+import dataclasses
 import hashlib
 import os
 import pathlib
@@ -20,10 +21,11 @@ from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
-from fuzzfarm.harness.engines.atheris.mutator import mixed
-from fuzzfarm.harness.instrumentation import branch_counts, code_words, missing_coverage
+from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
+from fuzzfarm.harness.instrumentation import branch_counts, code_words, missing_coverage, sys_monitoring, traced_counts
 from fuzzfarm.harness.instrumentation.comparisons import STRETCH, Compares
 from fuzzfarm.harness.instrumentation.coverage import Counters, Incidence, find_counters
+from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Progress
@@ -58,6 +60,10 @@ class Engine:
     """The class that imports the shared corpus."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        self._has_atheris = sys_monitoring.has_atheris()
+        if not self._has_atheris and sys_monitoring.finds_atheris():
+            # The supervisor has chosen atheris's corpus index, for which our verdicts do not hold.
+            spec = dataclasses.replace(spec, measure=False)
         self._spec = spec
         self._channel = channel
         self._loaded = loaded
@@ -66,7 +72,7 @@ class Engine:
         self._recent = collections.deque[bytes](maxlen=min(max(most, 16), 1000))
         self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
-        self._counters: Counters | None = None
+        self._counters: Counters | TracedCounters | None = None
         self._reported_s = 0.0
         self._log_fd = os.dup(2)
         self._run = self._usual()
@@ -105,6 +111,8 @@ class Engine:
         usual, subject, keep = self._run, self._loaded.adapter, self._keep
         remember = self._recent.append
         clear, write = branch_counts.clear, branch_counts.write
+        if not self._has_atheris:
+            clear = traced_counts.clear
         milestone, next_milestone = self._milestone, 1
         run = usual
         executions = 0
@@ -144,7 +152,7 @@ class Engine:
 
         Return the number of the next such execution.
         """
-        if executions % STRETCH == 0:
+        if executions % STRETCH == 0 and self._has_atheris:
             self._switch()
         if executions.bit_count() == 1 and executions > 1 and leaks.watch is not None:
             leaks.watch.look()
@@ -192,7 +200,7 @@ class Engine:
         try:
             return self._run(data, subject)
         finally:
-            if self._counters is not None:
+            if self._counters is not None and self._counters.is_complete:
                 self._incidence.add(self._counters.copy())
 
     def _begin(self, data: bytes, subject: Any) -> object:
@@ -201,7 +209,7 @@ class Engine:
         # By now libFuzzer has its own copy of the statistics pipe (-close_fd_mask=2), so give
         # stderr back to the code under test.
         os.dup2(self._log_fd, 2)
-        self._counters = find_counters()
+        self._counters = self._counters or find_counters()
         limits.limit_memory(self._loaded.check.memory_mib)
         if leaks.watch is not None:
             leaks.watch.follow(self._recent, self._count, self.report)
@@ -250,6 +258,8 @@ class Engine:
         libFuzzer considers that input slow and mutates it less if it keeps it, but this affects
         only one input in hundreds.
         """
+        if self._counters is not None and not self._counters.count_all():
+            return self._run(data, subject)
         self._between = False
         before = self._count()
         try:
@@ -330,13 +340,40 @@ class Engine:
 
         This never returns.
         """
+        signal.signal(signal.SIGTERM, self._leave)
+        self._once(self._begin)
+        if not self._has_atheris:
+            self._fuzz_in_python()
         import atheris
 
-        signal.signal(signal.SIGTERM, self._leave)
         os.dup2(self._spec.stats_fd, 2)
-        self._once(self._begin)
-        atheris.Setup(self._arguments(), self._execute, **self._mutator())
+        custom = {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
+        atheris.Setup(self._arguments(), self._execute, **custom)
         atheris.Fuzz()
+
+    def _fuzz_in_python(self) -> None:
+        """Fuzz with the farm's own loop instead of libFuzzer, and exit."""
+        from fuzzfarm.harness.engines.atheris.python_loop import Loop, Settings
+
+        spec, intake = self._spec, self._intake
+        settings = Settings(
+            runs=self._runs,
+            max_size=self._loaded.check.max_size_bytes,
+            patience=PATIENCE if self._grammar is None else 0,
+            words=dictionaries.read(self._dictionary()),
+            own=self._loaded.own,
+            mutator=self._mutator,
+        )
+        loop = Loop(spec, self._channel, settings, self._execute)
+        self._counters = loop.counters
+        if intake is not None:
+            intake.receive = loop.imports.append
+        folders = spec.seeds if intake is not None else (*spec.seeds, spec.corpus)
+        files = (path for folder in folders for path in sorted(pathlib.Path(folder).rglob("*")))
+        seeds = [path.read_bytes() for path in files if path.is_file()]
+        loop.run([*(intake.initial() if intake is not None else ()), *filter(None, seeds)])
+        self.report()
+        self._leave(signal.SIGTERM, None)
 
     def _dictionary(self) -> pathlib.Path:
         """Write a dictionary of the target's entries and the words in the subject's code; return
@@ -354,10 +391,12 @@ class Engine:
         """The target's custom mutator, or None if it has none or `plain_mutations` is set."""
         return None if self._spec.plain_mutations else self._loaded.mutate
 
-    def _mutator(self) -> dict[str, Any]:
+    def _mutator(self, bytewise: Bytewise | None = None) -> Seeded:
+        if bytewise is not None and self._spec.plain_mutations:
+            return lambda data, max_size, _seed: bytewise(data, max_size)
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
-        return {} if self._spec.plain_mutations else {"custom_mutator": mixed(self._grammar, ways)}
+        return mixed(self._grammar, ways, bytewise)
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check

@@ -133,6 +133,8 @@ class Feedback:
             self._may_stop = self._long % EACH != 0 and self._compares.prepare()
             self._compares.tell(True)
             branch_counts.clear()
+        else:
+            sys_monitoring.resume()
         self.trail.clear()
         self.operands.clear()
         self.apart.clear()

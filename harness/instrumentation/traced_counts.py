@@ -1,0 +1,144 @@
+"""Counts the branches of a byte check when atheris is not available.
+
+A callback for every branch makes the subject several times slower, so there are two modes.
+*Counting* records how often each branch is taken. *Screening* switches off the events of known
+branches, so it runs almost at full speed and detects only branches that are new.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+import types
+from collections.abc import Iterator
+from typing import Any, Final
+
+from fuzzfarm.harness.instrumentation import sys_monitoring
+from fuzzfarm.harness.instrumentation.branch_counts import MORE
+from fuzzfarm.harness.instrumentation.sys_monitoring import ENTRY, MONITORING
+
+_DISABLES_BOTH: Final = sys.version_info < (3, 14)
+"""Whether switching off the event of a branch also switches off that of its opposite."""
+
+_hits: Final = bytearray()
+"""The hit count of each branch in the current execution, in the order of discovery."""
+_indexes: Final[dict[str, dict[int, dict[int, int]]]] = {}
+"""The index in `_hits` of each branch, by the function's mark, the source and the destination."""
+_answers: Final[dict[str, dict[int, dict[int, Any]]]] = {}
+"""The screening callback's result for each known branch, with the same keys."""
+_branches: Final[list[tuple[str, int, int]]] = []
+
+
+def clear() -> None:
+    """Reset the counts before an execution."""
+    _hits[:] = bytes(len(_hits))
+    if MONITORING is None:
+        sys_monitoring.resume()
+
+
+def reached() -> int:
+    """Return the number of branches that any execution has reached."""
+    return len(_hits)
+
+
+def save() -> bytes:
+    """Return the counts of the current execution so far."""
+    return bytes(_hits)
+
+
+def restore(saved: bytes) -> None:
+    """Forget what was counted since `save` returned these counts."""
+    _hits[:] = saved.ljust(len(_hits), b"\0")
+
+
+class TracedCounters:
+    """The counters of this process, with the interface of atheris's `Counters`."""
+
+    def __init__(self) -> None:
+        self.is_complete = False
+        """Whether every branch is being counted, and not only the new ones."""
+        self.is_suspended = False
+        """Whether the subject runs a version of its code that reports no branches."""
+        self._known = 0
+        self.count_all()
+
+    copy = staticmethod(save)
+    forget = staticmethod(clear)
+
+    def count_all(self) -> bool:
+        """Count every branch from now on, and return whether that is possible."""
+        if not (self.is_complete or self.is_suspended):
+            self.is_complete = True
+            sys_monitoring.listen(_count, _count_entry)
+            if self._known:
+                MONITORING.restart_events()
+        return self.is_complete
+
+    @contextlib.contextmanager
+    def suspended(self) -> Iterator[None]:
+        """Return a context in which the counts are meaningless."""
+        was_complete, self.is_complete, self.is_suspended = self.is_complete, False, True
+        try:
+            yield
+        finally:
+            self.is_complete, self.is_suspended = was_complete, False
+
+    def screen(self, known: int) -> None:
+        """Count only the branches that are not known, if this Python can skip the others.
+
+        `known` has bit `8 * index` set for each known branch. It may only grow between calls.
+        """
+        if MONITORING is None:
+            return
+        new = (known & ~self._known).to_bytes(len(_hits), "little")
+        self._known = known
+        index = -1
+        while (index := new.find(1, index + 1)) >= 0:
+            _settle(*_branches[index])
+        if self.is_complete:
+            self.is_complete = False
+            sys_monitoring.listen(_screen, _screen_entry)
+
+
+def _settle(mark: str, source: int, destination: int) -> None:
+    """Make screening skip a branch, and switch its event off if that hides no unknown branch."""
+    ways = _answers.setdefault(mark, {}).setdefault(source, {})
+    ways[destination] = None
+    if not _DISABLES_BOTH or destination == ENTRY or len(ways) > 1:
+        ways.update(dict.fromkeys(ways, MONITORING.DISABLE))
+
+
+def _count(code: types.CodeType, source: int, destination: int) -> None:
+    try:
+        index = _indexes[code.co_consts[-1]][source][destination]
+    except KeyError:
+        index = _discover(code.co_consts[-1], source, destination)
+    _hits[index] = MORE[_hits[index]]
+
+
+def _count_entry(code: types.CodeType, source: int) -> None:
+    try:
+        index = _indexes[code.co_consts[-1]][source][ENTRY]
+    except KeyError:
+        index = _discover(code.co_consts[-1], source, ENTRY)
+    _hits[index] = MORE[_hits[index]]
+
+
+def _screen(code: types.CodeType, source: int, destination: int) -> Any:
+    try:
+        return _answers[code.co_consts[-1]][source][destination]
+    except KeyError:
+        return _count(code, source, destination)
+
+
+def _screen_entry(code: types.CodeType, source: int) -> Any:
+    return _screen(code, source, ENTRY)
+
+
+def _discover(mark: str, source: int, destination: int) -> int:
+    """Assign a counter to a branch and return its index. A `Hang` may interrupt any step."""
+    index = len(_branches)
+    _branches.append((mark, source, destination))
+    _hits.extend(bytes(len(_branches) - len(_hits)))
+    _indexes.setdefault(mark, {}).setdefault(source, {})[destination] = index
+    return index
