@@ -1,4 +1,4 @@
-"""Whether a crash still fails: replays in clean processes, on one version, and why some passed."""
+"""Replays a crash in fresh processes on one version, and guesses why some replays passed."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry
 
 PROCESSES = 3
-"""Processes that the replays of one trial are shared between."""
+"""The number of processes among which the replays of one verification are divided."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Verified:
-    """A trial of a crash on one version; `crash` is what is known after it.
+    """The result of verifying a crash on one version. `crash` is the updated crash.
 
-    `others` are crashes that the same input showed instead.
+    `others` holds the IDs of different crashes that the same input triggered instead.
     """
 
     crash: Crash
@@ -31,9 +31,9 @@ class Verified:
 
 
 def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int) -> Verified:
-    """Replay `case` of `crash` so many times, and store what came of it.
+    """Replay `case` of `crash` `times` times, and store the result.
 
-    FarmError or MissingError when it cannot be run at all.
+    Raise FarmError or MissingError if it cannot be run.
     """
     job = replay_cases.job_of(case, registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
@@ -62,23 +62,23 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
 
 
 def suspected(kind: str, by_process: Sequence[Sequence[bool]]) -> str:
-    """Why some replays passed, as far as it shows; empty when all failed.
+    """Return the likely reason why some replays passed, or an empty string if all failed.
 
-    Replays of one process share what was drawn when it started (addresses) and differ in
-    what is drawn later (time, threads, random numbers).
+    Replays in one process share the state that is chosen at start-up, such as addresses. They
+    differ in what is chosen later: time, thread scheduling and random numbers.
     """
     flat = [same for process in by_process for same in process]
     if all(flat):
         return ""
     if kind == "hang":
-        return "it is close to its time limit, and the machine is faster or slower at times"
+        return "the input runs close to the time limit, and the machine's speed varies"
     if kind == "memory":
-        return "it is close to its memory limit"
+        return "the input runs close to the memory limit"
     if not any(flat):
-        return "it needs what earlier inputs of the same process left behind"
+        return "the failure may need state left by earlier inputs in the same process"
     if all(len(set(process)) <= 1 for process in by_process):
-        return "it differs between processes: addresses, or what it finds when it starts"
-    return "it differs within one process: time, threads or random numbers"
+        return "the result differs between processes: it may depend on addresses or start-up state"
+    return "the result differs within one process: it may depend on time, threads or random numbers"
 
 
 def _shares(times: int) -> list[int]:

@@ -1,7 +1,8 @@
-"""Dialogs a second against Valkey: our engine, and boofuzz with its usual settings.
+"""Measures the message sequences per second that the wire engine and default boofuzz send to
+Valkey.
 
-Both have one process that makes dialogs of one request graph, and a private server. Each of ours
-ends with an answered PING; boofuzz does not read what a changed message is answered with.
+Each tool uses one process, the same request graph and a private server. Each of fuzzfarm's
+sequences ends with an answered PING, whereas boofuzz does not read the reply to a mutated message.
 """
 
 from __future__ import annotations
@@ -27,26 +28,26 @@ from fuzzfarm.targets.kv.subjects import valkeylite
 from fuzzfarm.targets.kv.wire.server import PROTECTED
 
 GOAL: Final = 1000.0
-"""Dialogs a second that one worker of ours has to reach."""
+"""The number of message sequences per second that one fuzzfarm worker must reach."""
 SILENCE_S: Final = 60.0
-"""Wall seconds without a word after which a side counts as dead."""
+"""Wall seconds without output after which a tool counts as hung."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Measured:
-    """Dialogs per wall second, one pair for each round."""
+    """Message sequences per wall second of fuzzfarm and boofuzz, with one value for each round."""
 
     ours: tuple[float, ...]
     usual: tuple[float, ...]
 
     @property
     def ratio(self) -> float:
-        """Median over the rounds of ours / usual."""
+        """The median over the rounds of fuzzfarm's rate divided by boofuzz's."""
         return statistics.median(a / b for a, b in zip(self.ours, self.usual, strict=True))
 
 
 def measure(rounds: int, seconds: float, folder: pathlib.Path) -> Measured:
-    """Rates of both sides, which take turns: a busy moment meets both."""
+    """Measure both tools in alternation, so that load on the machine affects both."""
     pairs = []
     for number in range(1, rounds + 1):
         scratch = folder / str(number)
@@ -56,21 +57,21 @@ def measure(rounds: int, seconds: float, folder: pathlib.Path) -> Measured:
 
 
 def _ours(seed: int, seconds: float, scratch: pathlib.Path) -> float:
-    """The rate of a worker, between its first report and the one at the end."""
+    """Return a worker's sequences per second between its first and last progress report."""
     spec = Spec("wire", "fuzzfarm.targets.kv", "wire", "valkeylite", str(scratch), seed=seed)
     worker = Worker(PythonProgram(WORKER, pathlib.Path(sys.executable)), spec)
     reports: list[tuple[float, int]] = []
     try:
         while not reports or reports[-1][0] - reports[0][0] < seconds:
             if not select.select([worker.fds[0]], [], [], SILENCE_S)[0]:
-                raise RuntimeError(f"nothing heard for {SILENCE_S:g} s")
-            for said in worker.messages():
-                if isinstance(said, Refused | Broke):
-                    raise RuntimeError(str(said))
-                if isinstance(said, Progress) and said.executions > 1:
-                    reports.append((time.monotonic(), said.executions))
+                raise RuntimeError(f"the worker sent no message for {SILENCE_S:g} s")
+            for message in worker.messages():
+                if isinstance(message, Refused | Broke):
+                    raise RuntimeError(str(message))
+                if isinstance(message, Progress) and message.executions > 1:
+                    reports.append((time.monotonic(), message.executions))
             if worker.ended() is not None:
-                raise RuntimeError(f"the worker ended: see {scratch}")
+                raise RuntimeError(f"the worker exited: see {scratch}")
     finally:
         worker.close()
     (began_s, first), (ended_s, last) = reports[0], reports[-1]
@@ -78,10 +79,10 @@ def _ours(seed: int, seconds: float, scratch: pathlib.Path) -> float:
 
 
 def _usual(seconds: float, scratch: pathlib.Path) -> float:
-    """The rate of boofuzz, as it counts it."""
+    """Return boofuzz's sequences per second, as boofuzz itself reports them."""
     plain = valkeylite().networked
     if not isinstance(plain, Private):
-        raise RuntimeError("this subject has a server of its own")
+        raise RuntimeError("the subject valkeylite must start a private server")
     server = plain.also(PROTECTED)
     try:
         command = [sys.executable, "-P", "-m", "fuzzfarm.reports.bench.wire_usual"]
@@ -90,7 +91,7 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            cwd=scratch,  # where it writes its database
+            cwd=scratch,  # boofuzz writes its database there
             env=variables(sys.executable),
             check=True,
             timeout=seconds + 2 * SILENCE_S,
@@ -101,9 +102,9 @@ def _usual(seconds: float, scratch: pathlib.Path) -> float:
 
 
 def table(measured: Measured) -> Iterator[str]:
-    """The comparison as lines of text."""
-    yield f"{'':12} {'median':>8}  rounds  (dialogs per second)"
-    for name, rates in (("our engine", measured.ours), ("boofuzz", measured.usual)):
+    """Yield the lines of the results table."""
+    yield f"{'':12} {'median':>8}  rounds  (message sequences per second)"
+    for name, rates in (("fuzzfarm", measured.ours), ("boofuzz", measured.usual)):
         single = " ".join(f"{rate:,.0f}" for rate in rates)
         yield f"{name:12} {statistics.median(rates):>8,.0f}  {single}"
-    yield f"ratio {measured.ratio:.1f}; goal: {GOAL:,.0f} dialogs per second"
+    yield f"ratio {measured.ratio:.1f}; goal: {GOAL:,.0f} message sequences per second"

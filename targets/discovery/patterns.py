@@ -1,7 +1,7 @@
-"""A selection as people write it, `target[:check][@subject[==version]]`, taken apart.
+"""Parses a selection of the form `target[:check][@subject[==version]]`.
 
-A subject is written by its name or a glob, or by the name of a package, which means all subjects
-that come from it; `+FAULT` after it plants a fault, and `name://ARGUMENT` says what it is made of.
+The subject is a name, a glob, or a package name, which selects all subjects from that package.
+`+FAULT` after the subject injects a bug, and `name://ARGUMENT` passes an argument to its adapter.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _GLOB = re.compile(r"[*?\[]")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Pattern:
-    """A selection as written; `check` and `subject` are None when left out."""
+    """A parsed selection. `check` and `subject` are None if they were omitted."""
 
     text: str
     target: str
@@ -33,11 +33,11 @@ class Pattern:
     fault: str = ""
     argument: str = ""
     suites: bool = False
-    """Whether suites are meant even where their names are not written out."""
+    """Whether the selection also matches `Suite` checks whose names are not written out."""
 
 
 def parse(text: str) -> Pattern:
-    """The parts of one selection; FarmError when it is malformed."""
+    """Parse one selection. Raise FarmError if it is malformed."""
     left, at, right = text.partition("@")
     target, colon, check = left.partition(":")
     if not text.strip():
@@ -48,7 +48,7 @@ def parse(text: str) -> Pattern:
         raise _malformed(text, f"nothing follows {':' if colon and not check else '@'!r}")
     for part in (target, check):
         if part and _PART.fullmatch(part) is None:
-            raise _malformed(text, f"{part!r} is no name or glob")
+            raise _malformed(text, f"{part!r} is not a name or a glob")
     if not at:
         return Pattern(text, target, check or None)
     if "://" in right:
@@ -57,29 +57,35 @@ def parse(text: str) -> Pattern:
     subject, pin, version = right.partition("==")
     subject, plus, fault = subject.partition("+")
     if plus and (pin or _PART.fullmatch(fault) is None):
-        raise _malformed(text, "a fault is planted in a reference: +NAME, and no version")
+        raise _malformed(text, "an injected bug is written +NAME and cannot have a version")
     if not (plus and not subject) and _PART.fullmatch(subject) is None:
-        raise _malformed(text, f"{subject!r} is no subject (a pin is exact: ==VERSION)")
+        raise _malformed(text, f"{subject!r} is not a subject name (only ==VERSION may follow one)")
     pinned = _version(text, version) if pin else None
     return Pattern(text, target, check or None, subject or None, pinned, fault)
 
 
 def with_fault(text: str, fault: str) -> str:
-    """The selection with this fault planted; FarmError when it pins a version."""
+    """Return the selection with `+FAULT` added.
+
+    Raise FarmError if the selection already has a version, an argument or an injected bug.
+    """
     pattern = parse(text)
     if pattern.fault or pattern.argument or pattern.version:
-        raise FarmError(f"--fault {fault} is for a reference subject: {text!r} selects another")
+        raise FarmError(
+            f"--fault {fault} is for a reference subject, but {text!r} already has a version, "
+            "an argument or an injected bug: remove that part"
+        )
     return f"{text}+{fault}" if "@" in text else f"{text}@+{fault}"
 
 
 def names_in(texts: Iterable[str]) -> set[str] | None:
-    """Names of the targets that the selections write out; None when one has a glob there."""
+    """Return the target names in the selections, or None if any of those names is a glob."""
     names = {parse(text).target for text in texts}
     return None if any(map(is_glob, names)) else names
 
 
 def is_path(text: str) -> bool:
-    """Whether a selection is the path of a file of tests, maybe with the name of one behind it."""
+    """Return whether a selection is a path to tests, optionally followed by `::TEST`."""
     path = text.partition("::")[0]
     if "://" in path:  # the name of a job, such as pytest:tests@suite://test_x.py
         return False
@@ -87,7 +93,7 @@ def is_path(text: str) -> bool:
 
 
 def is_glob(part: str) -> bool:
-    """Whether a part of a selection can match more than one name."""
+    """Return whether a part of a selection contains a wildcard."""
     return _GLOB.search(part) is not None
 
 
@@ -99,11 +105,11 @@ def _version(text: str, version: str) -> str:
     try:
         return str(Version(version))
     except InvalidVersion:
-        raise _malformed(text, f"{version!r} is no version (a pin is exact: ==1.2.3)") from None
+        raise _malformed(text, f"{version!r} is not an exact version such as 1.2.3") from None
 
 
 def _argument(text: str, made: Spelled) -> str:
-    """What follows `name://`; of `tcp` the address of a server on this machine, in one form."""
+    """Return the argument after `name://`. For `tcp`, return a normalized loopback address."""
     if _PART.fullmatch(made.name) is None or not made.argument:
         raise _malformed(text, "write name://ARGUMENT, e.g. tcp://127.0.0.1:6379")
     return _address(text, f"tcp://{made.argument}") if made.name == "tcp" else made.argument
@@ -123,7 +129,9 @@ def _address(text: str, url: str) -> str:
     except ValueError:
         loopback = False
     if not loopback:
-        raise FarmError(f"{text!r}: the farm attacks only this machine, not {host}: {example}")
+        raise FarmError(
+            f"{text!r}: the farm tests only servers on this machine, not {host}: {example}"
+        )
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 

@@ -1,4 +1,4 @@
-"""Your own project, as its users get it: packages, launchers, what they need, applications."""
+"""Release checks for your own project: packages, Windows launchers, dependencies and web apps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ ME: Final = "fuzzfarm.targets.release"
 BUILDS: Final = Permissions(
     write=(
         *(".", "$FUZZ_FILES"),
-        # Where uv, pip and the compilers of extension modules keep what they download.
+        # The download caches of uv, pip and the compilers of extension modules.
         *("$UV_CACHE_DIR", "$UV_TOOL_DIR", "$UV_PYTHON_INSTALL_DIR", "$PIP_CACHE_DIR"),
         *("~/.local/share/uv", "$XDG_DATA_HOME/uv", "~/.npm", "~/go", "~/.ccache"),
         *("~/.cargo", "$CARGO_HOME", "$CARGO_TARGET_DIR", "~/.rustup", "$RUSTUP_HOME"),
@@ -24,45 +24,45 @@ TARGET = Target(
     subjects={
         "project": Subject(
             adapter=f"{ME}.project:project",
-            summary="the project that you are in",
+            summary="the project that contains the current directory",
         ),
     },
     checks={
         "build": Suite(
             check=f"{ME}.build:check",
             scenarios=("packages", "install", "contents", "tests"),
-            summary="packages can be built, installed by each Python here, and work",
+            summary="the packages build, install on each available Python version, and work",
             thresholds={
-                "packages": "a source archive, and a wheel made from it",
-                "install": "nothing is missing, every command ends with 0",
-                "contents": "a list of all that is installed with it",
-                "tests": "all pass beside the wheel, not the checkout",
+                "packages": "the sdist builds, and a wheel builds from the sdist",
+                "install": "all dependencies install, and every command exits with code 0",
+                "contents": "an SBOM of the installed distributions can be written",
+                "tests": "the tests pass against the installed wheel, outside the checkout",
             },
             retries=0,
         ),
         "windows": Suite(
             check=f"{ME}.windows:check",
             scenarios=("launchers",),
-            summary="a console program for Windows for each Python version, made here",
-            thresholds={"launchers": "PE32+ for x86-64, with the program behind it"},
+            summary="a Windows launcher builds for each console script and Python version",
+            thresholds={"launchers": "each is a PE32+ file for x86-64 with the script appended"},
             retries=0,
         ),
         "audit": Suite(
             check=f"{ME}.audit:check",
             scenarios=("licences", "sources", "outdated", "vulnerabilities"),
-            summary="what your users install beside it: known holes, licences, origins, age",
+            summary="audits your dependencies for vulnerabilities, licences, origins and updates",
             thresholds={
-                "vulnerabilities": "none that is known",
-                "licences": "all among those allowed",
-                "sources": "all from the index, none banned",
-                "outdated": "only told",
+                "vulnerabilities": "no dependency has a known vulnerability",
+                "licences": "every dependency has an allowed licence",
+                "sources": "every dependency comes from the index, and none is banned",
+                "outdated": "outdated dependencies are listed but do not fail the check",
             },
             retries=0,
         ),
         "apps": Suite(
             check=f"{ME}.apps.check:check",
             scenarios=f"{ME}.apps.settings:names",
-            summary="your web applications start, their pages are right, and their logs are clean",
+            summary="your web applications start, serve the expected pages and log no errors",
             # It runs the user's own commands and a browser, and gives them no fuzzed input.
             permissions=Permissions(write=("/",), network=True),
         ),

@@ -1,4 +1,4 @@
-"""The check `build`: what is uploaded can be installed, and works without the checkout."""
+"""The check `build`: the project's packages must install and work without the checkout."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import find_uv
 
 LISTER: Final = "cyclonedx-bom>=5,<8"
-"""Requirement of the program that writes an SBOM."""
+"""The requirement for the tool that writes the software bill of materials (SBOM)."""
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the scenario that `data` names. Violation when it fails."""
+    """Run the scenario that `data` names. Return its summary or raise a violation."""
     return play(data, project, SCENARIOS)
 
 
 def _packages(project: Project) -> str:
-    """Build both, and write their checksums beside them."""
+    """Build the sdist and the wheel, and write their checksums to `SHA256SUMS`."""
     made = packages(project)
     both = (made.archive, made.wheel)
     sums = "".join(
@@ -39,7 +39,7 @@ def _packages(project: Project) -> str:
 
 
 def _install(project: Project) -> str:
-    """Install the wheel for each Python, and run the commands that the project names."""
+    """Install the wheel for each Python version, and run the configured commands there."""
     told, release = [], project.release
     is_home = sys.platform == "linux" or not release.elsewhere
     commands = release.commands if is_home else release.elsewhere
@@ -47,28 +47,32 @@ def _install(project: Project) -> str:
         with temporary_folder("fuzzfarm-install-") as folder:
             made = installed(project, python, folder / "environment")
             for command in commands:
-                _run_in(made, shlex.split(command), f"`{command}` ends with 0", folder)
+                _run_in(made, command, folder)
             told.append(version)
-    return f"Python {', '.join(told)}; commands in each: {len(commands)}"
+    return f"Python {', '.join(told)}; commands run in each: {len(commands)}"
 
 
 def _contents(project: Project) -> str:
-    """Write what is installed with the project as an SBOM in the format of CycloneDX."""
+    """Write a CycloneDX SBOM of the distributions that are installed with the project."""
     file = project.files("packages") / "sbom.cdx.json"
     with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment")
         words = [find_uv(), "tool", "run", "--quiet", "--from", LISTER, "cyclonedx-py"]
         options = ("--output-reproducible", "--of", "JSON", "-o", str(file))
-        run([*words, "environment", *options, str(made)], "its contents can be listed")
+        run(
+            [*words, "environment", *options, str(made)],
+            "the SBOM cannot be written",
+            key="its contents can be listed",
+        )
     parts = json.loads(file.read_text(encoding="utf-8"))["components"]
     return f"{len(parts)} distributions in {file.name}"
 
 
 def _tests(project: Project) -> str:
-    """Run the project's tests where only its wheel is."""
+    """Run the project's tests against its installed wheel, outside the checkout."""
     release = project.release
     if not release.tests:
-        return "left out: [tool.fuzzfarm.release] names no tests"
+        return "skipped: `tests` is not set in [tool.fuzzfarm.release]"
     with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment", release.beside)
         for test in release.tests:
@@ -76,15 +80,27 @@ def _tests(project: Project) -> str:
             copy.parent.mkdir(parents=True, exist_ok=True)
             (shutil.copytree if source.is_dir() else shutil.copy)(source, copy)
         words = [str(made), "-m", "pytest", "-q", *release.tests]
-        said = run(words, "its tests pass beside the wheel", folder / "checkout")
+        said = run(
+            words,
+            "the tests fail against the installed wheel",
+            folder / "checkout",
+            key="its tests pass beside the wheel",
+        )
     return said.strip().splitlines()[-1]
 
 
-def _run_in(python: pathlib.Path, words: list[str], promise: str, folder: pathlib.Path) -> None:
-    """Run a command of an environment, whose programs come first."""
+def _run_in(python: pathlib.Path, command: str, folder: pathlib.Path) -> None:
+    """Run a command with the programs of a virtual environment first on PATH."""
+    words = shlex.split(command)
     path = f"{python.parent}{os.pathsep}{os.environ.get('PATH', '')}"
     program = shutil.which(words[0], path=path) or words[0]
-    run([program, *words[1:]], promise, folder, {"PATH": path})
+    run(
+        [program, *words[1:]],
+        f"`{command}` failed",
+        folder,
+        {"PATH": path},
+        key=f"`{command}` ends with 0",
+    )
 
 
 SCENARIOS: Final = {
@@ -93,4 +109,4 @@ SCENARIOS: Final = {
     "contents": _contents,
     "tests": _tests,
 }
-"""Name of each scenario → what plays it."""
+"""The function that runs each scenario, by name."""

@@ -1,4 +1,4 @@
-"""Other programs that a release needs: run with a limit, their failure told in their own words."""
+"""Runs external programs with a time limit, and quotes their output when they fail."""
 
 from __future__ import annotations
 
@@ -8,29 +8,40 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 LIMIT_S: Final = 600.0
-"""Wall seconds that one program may take."""
+"""The wall-clock seconds that one program may take."""
 _OURS: Final = ("PYTHON", "VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT")
-"""Beginnings of variables that would lead a program back into this environment."""
+"""The prefixes of the variables that would point a program at fuzzfarm's own Python environment."""
 SHOWN_LINES: Final = 15
 
 
 def environment(further: Mapping[str, str]) -> dict[str, str]:
-    """Variables of another program: those of this process that do not lead back, and others."""
+    """Return the environment for a child program, without fuzzfarm's Python variables.
+
+    The variables in `further` are added.
+    """
     kept = {key: one for key, one in os.environ.items() if not key.startswith(_OURS)}
     return kept | {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **further}
 
 
 def run(
     words: Sequence[str],
-    promise: str,
+    failure: str,
     folder: pathlib.Path | None = None,
     further: Mapping[str, str] | None = None,
+    *,
+    key: str,
 ) -> str:
-    """Output of a program that ends with 0. Violation, named by the broken `promise`, when it ends
-    otherwise or not at all."""
+    """Run a program and return its standard output.
+
+    If it cannot start, exits with an error or times out, raise a violation with the message
+    `failure` and the crash key `key`.
+    """
+    failure, key = f"release: {failure}", f"release: {key}"
+    note("command", words)
     try:
         done = subprocess.run(
             list(words),
@@ -44,10 +55,10 @@ def run(
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise Violation(f"release: {promise}", f"no end after {LIMIT_S:.0f} s: {words}") from None
+        raise Violation(failure, f"timed out after {LIMIT_S:.0f} s: {words}", key=key) from None
     except OSError as error:
-        raise Violation(f"release: {promise}", f"{words[0]}: {error.strerror}") from None
+        raise Violation(failure, f"{words[0]}: {error.strerror}", key=key) from None
     if done.returncode:
         last = "\n".join(f"{done.stdout}\n{done.stderr}".strip().splitlines()[-SHOWN_LINES:])
-        raise Violation(f"release: {promise}", f"exit {done.returncode}: {last}")
+        raise Violation(failure, f"exit code {done.returncode}: {last}", key=key)
     return done.stdout

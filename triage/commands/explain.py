@@ -1,4 +1,4 @@
-"""`triage explain`: why two crashes, or two failures in files, are or are not the same."""
+"""`triage explain`: shows why two failures do or do not count as the same crash."""
 
 from __future__ import annotations
 
@@ -20,13 +20,19 @@ from fuzzfarm.triage.tracebacks.files import failure_in
 @click.command("explain")
 @click.argument("a", metavar="A", shell_complete=completion.crashes)
 @click.argument("b", metavar="B", shell_complete=completion.crashes)
-@click.option("--home", type=pathlib.Path, help="Where state is kept (default .fuzz).")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object, for programs.")
+@click.option(
+    "--home",
+    type=pathlib.Path,
+    help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
-    """Say why A and B are or are not the same; each is a crash id or a FILE with a traceback.
+    """Explain why A and B do or do not count as the same crash.
 
-    Which parts of their fingerprints are equal, and of each which calls did not count and why.
-    Exits with 0 if they are the same crash, with 1 if not.
+    A and B are each a crash ID or a file that contains a traceback. The output compares the parts
+    of their fingerprints, and lists the stack frames that were ignored, with the reason.
+
+    Exits with code 0 if they are the same crash, and with code 1 if they are not.
     """
     explanation = explain(_side(a, home), _side(b, home))
     if as_json:
@@ -41,7 +47,7 @@ def _side(name: str, home: pathlib.Path | None) -> Side:
     file = pathlib.Path(name)
     if not file.is_file():
         if os.path.lexists(file):
-            raise FarmError(f"{name}: not a file that can be read; name a crash id or a file")
+            raise FarmError(f"{name}: not a readable file; give a crash ID or a file")
         crash = load(find_home(home or default_root()), name)
         example = crash.example
         return Side(name, example.failure, example.own, crash.target, crash.package, crash.id)
@@ -50,5 +56,5 @@ def _side(name: str, home: pathlib.Path | None) -> Side:
     except OSError as error:
         raise FarmError(f"{name}: {error.strerror or type(error).__name__}") from error
     if failure is None:
-        raise FarmError(f"{name}: no complete traceback or native stack in it")
+        raise FarmError(f"{name}: no complete traceback or native stack in this file")
     return Side(name, masked(failure, Scope()))

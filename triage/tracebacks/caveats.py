@@ -1,4 +1,4 @@
-"""Why the name of a failure that was read from a text may not be its usual one. Pure."""
+"""Detects when a failure parsed from text may get a different fingerprint than the live one."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ from fuzzfarm.triage.tracebacks.unmarked import is_guess
 
 
 def doubt(failure: Failure, text: str) -> str:
-    """The reason in a few words; empty when there is none. `text` is what it was read from."""
+    """Return why the fingerprint of a failure parsed from `text` is uncertain; empty if it is
+    not."""
     whole = resolved(failure)
     sieve = Sieve(whole, ())
     link = origin(whole, sieve)
     calls = sieve.names(link.frames)
     if link.kind == "death" and not calls:
-        return "there is no stack of the thread that died"
+        return "the stack of the crashed thread is missing"
     if link.kind != "exception" or not calls:
         return ""
     last = text.rpartition("(most recent call last)")[2]

@@ -1,4 +1,4 @@
-"""Requests that a runtime has to refuse, without changing anything."""
+"""Invalid requests, which a runtime must reject without changing its state."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ KINDS: Final = (*FIELDS, "name", "body", "rights")
 
 
 def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
-    """Violation unless each bad request of a kind is refused, also for the function `there`."""
+    """Send each invalid request of a kind, and raise a violation unless it is rejected.
+
+    `there` names an existing function, if any, against which invalid updates are sent too.
+    """
     what, new = f"machine: a bad {kind}", runtime.named("extra")
     good = {"name": new, "wasm": encoded(guest("hello")), "trigger": {"type": "http"}}
     for fields in FIELDS.get(kind, ()):
@@ -44,7 +47,9 @@ def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
             runtime.ask("POST", "deploy", body).expect(400, what)
     if kind == "rights":
         _require_rights(runtime, there or new)
-    runtime.ask("GET", new).expect(404, "machine: a function that was refused")
+    runtime.ask("GET", new).expect(
+        404, "machine: fetching a rejected function", key="machine: a function that was refused"
+    )
     runtime.ask("POST", f"{new}/x/y").expect(404, "machine: an unknown endpoint")
 
 
@@ -56,7 +61,17 @@ def _require_rights(runtime: Runtime, name: str) -> None:
         ("DELETE", name),
         ("POST", "deploy"),
     ):
-        runtime.ask(method, path, {}, None).expect(401, "machine: nobody manages functions")
-        runtime.ask(method, path, {}, "alice").expect(403, "machine: a user manages functions")
-        response = Response(*runtime.send(method, ROOT + path, forged, b"{}"))
-        response.expect(401, "machine: a token with another signature")
+        runtime.ask(method, path, {}, None).expect(
+            401,
+            "machine: managing functions without a token",
+            key="machine: nobody manages functions",
+        )
+        runtime.ask(method, path, {}, "alice").expect(
+            403, "machine: managing functions as a user", key="machine: a user manages functions"
+        )
+        response = Response(
+            *runtime.send(method, ROOT + path, forged, b"{}"), f"{method} {ROOT}{path}"
+        )
+        response.expect(
+            401, "machine: a forged token", key="machine: a token with another signature"
+        )

@@ -1,4 +1,4 @@
-"""The check `apps`: one application is started, its pages are visited, and its log is read."""
+"""The check `apps`, which starts one application, visits its pages and reads its log."""
 
 from __future__ import annotations
 
@@ -19,28 +19,31 @@ from fuzzfarm.targets.release.apps.running import Running
 from fuzzfarm.targets.release.apps.settings import EXAMPLE, App, Page, apps, pages
 from fuzzfarm.targets.release.project import FILES, Project
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHOWN: Final = 5
-"""Defects that a message has; the others are counted."""
+"""The most defects that a message lists. The rest are only counted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Defect:
-    """Something that is not as it should be: where, and what was expected and came."""
+    """One problem in an application: its location and kind, and the expected and actual values."""
 
     what: str
     detail: str
+    key: str = ""
+    """The text that replaces `what` in the crash ID, if any."""
 
 
 def check(data: bytes, project: Project) -> str:
-    """Figures of the application that `data` names. Violation when something of it is wrong."""
+    """Test the application that `data` names. Return its measurements or raise a violation."""
     named = data.decode("utf-8", "replace").partition(" ")[0]
     known = apps(project)
     if not known:
-        return f"left out: there is no application: write {EXAMPLE}"
+        return f"skipped: no application is configured; add one, such as {EXAMPLE}"
     if named not in known:
-        raise FarmError(f"there is no application {named!r}; there are: {', '.join(known)}")
+        raise FarmError(f"there is no application {named!r}; choose from: {', '.join(known)}")
     chosen = known[named]
     kept = project.files("apps") / named
     shutil.rmtree(kept, ignore_errors=True)
@@ -56,16 +59,19 @@ def check(data: bytes, project: Project) -> str:
     shutil.rmtree(kept)
     slowest_s = max(times_s, default=0.0)
     count = f"{len(times_s)} page{'' if len(times_s) == 1 else 's'}"
-    return f"{count}, up in {up_s:.1f} s, the slowest page {slowest_s:.2f} s"
+    return f"{count}, started in {up_s:.1f} s, slowest page {slowest_s:.2f} s"
 
 
 def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], list[Defect]]:
-    """Visit the pages in order: how long each took, and all that is wrong."""
+    """Visit the pages in order, and return the seconds that each took and all defects."""
     browser = Browser(running.port, of.page_s)
-    found = [Defect("log of its start", line) for line in _complaints(running, of)]
+    found = [
+        Defect("startup log", line, key="log of its start") for line in _complaints(running, of)
+    ]
     times_s = []
     for number, page in enumerate(pages(of), 1):
-        browser.baseline.sample()  # here, so that the probe is no part of the page's time
+        note("request", f"submit a form at {page.path}" if page.form else f"GET {page.path}")
+        browser.baseline.sample()  # sample first, so that the load probe is not timed with the page
         began_s = time.monotonic()
         answer, defects = _visit(browser, page)
         times_s.append(time.monotonic() - began_s)
@@ -77,20 +83,27 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
         found += [Defect(f"page {page.path}: log", line) for line in _complaints(running, of)]
         code = running.ended()
         if code is not None:
-            found.append(Defect(f"page {page.path}: it lives on", f"it ended with {code}"))
+            found.append(
+                Defect(
+                    f"page {page.path}: the application exited",
+                    f"exit code {code}",
+                    key=f"page {page.path}: it lives on",
+                )
+            )
         if code is not None or answer is None:
-            break  # there is nobody to ask, or each page would take as long
+            break  # the application has exited, or every further page would time out too
     return times_s, found
 
 
 def _complaints(running: Running, of: App) -> list[str]:
-    """Complaints in what it has logged of the last page, or of its start."""
+    """Return the errors and warnings logged since the previous call, once the application is
+    idle."""
     running.settle()
     return complaints(running.fresh(), of.quiet)
 
 
 def _visit(browser: Browser, page: Page) -> tuple[Answer | None, list[Defect]]:
-    """What came for a page, or nothing, and what is wrong with it."""
+    """Request a page, and return the response, if any, and its defects."""
     where = f"page {page.path}"
     follow = not 300 <= page.status < 400
     try:
@@ -100,46 +113,51 @@ def _visit(browser: Browser, page: Page) -> tuple[Answer | None, list[Defect]]:
         else:
             answer = browser.visit(page.path, follow=follow)
     except NoAnswerError as error:
-        return None, [Defect(f"{where}: answer", str(error))]
+        return None, [Defect(f"{where}: request failed", str(error), key=f"{where}: answer")]
     except LostError as error:
-        return error.shown, [Defect(f"{where}: answer", str(error))]
+        return error.shown, [Defect(f"{where}: request failed", str(error), key=f"{where}: answer")]
     return answer, [Defect(f"{where}: {what}", detail) for what, detail in _wrong(page, answer)]
 
 
 def _wrong(page: Page, answer: Answer) -> Iterator[tuple[str, str]]:
-    """What differs from what the page should be, and how."""
+    """Yield the kind and details of each difference between the response and the page's
+    settings."""
     if answer.status != page.status:
-        yield "status", f"expected {page.status}, came {answer.status}"
+        yield "status", f"expected {page.status}, got {answer.status}"
     if page.type and answer.type != page.type.lower():
-        yield "type", f"expected {page.type}, came {answer.type or 'none'}"
+        yield "type", f"expected {page.type}, got {answer.type or 'none'}"
     if page.type.endswith("json"):
         try:
             json.loads(answer.body)
         except ValueError as error:
-            yield "type", f"expected JSON, came {answer.text[:40]!r}: {error}"
+            yield "type", f"expected JSON, got {answer.text[:40]!r}: {error}"
     if not page.title and not page.has:
         return
     document = Document(answer.text)
     if page.title and document.title != page.title:
-        yield "title", f"expected {page.title!r}, came {document.title!r}"
+        yield "title", f"expected {page.title!r}, got {document.title!r}"
     for text in page.has:
         if text not in answer.text and text not in document.text:
-            yield "text", f"expected {text!r}, came {document.text[:80]!r}"
+            yield "text", f"expected {text!r}, got {document.text[:80]!r}"
 
 
 def _keep(kept: pathlib.Path, number: int, page: Page, answer: Answer) -> None:
-    """Write down what came, in the order of the pages."""
+    """Save the body of a response in a file that is numbered in the order of the pages."""
     name = re.sub(r"[^A-Za-z0-9]+", "-", page.path).strip("-")[:40] or "front"
     ending = {"text/html": "html", "application/json": "json"}.get(answer.type, "txt")
     (kept / f"{number}-{name}.{ending}").write_bytes(answer.body)
 
 
 def _violation(named: str, found: list[Defect], kept: pathlib.Path) -> Violation:
-    """All that is wrong, in one line, named by what was wrong first."""
+    """Return a violation that lists the defects on one line and is named after the first."""
     first, *others = found
     told = [first.detail, *(f"{one.what}: {one.detail}" for one in others[: SHOWN - 1])]
     if len(found) > SHOWN:
         told.append(f"and {len(found) - SHOWN} more")
     is_kept = os.environ.get(FILES)
-    told.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps its pages and logs")
-    return Violation(f"release: {named}: {first.what}", "; ".join(told))
+    told.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps the pages and logs")
+    return Violation(
+        f"release: {named}: {first.what}",
+        "; ".join(told),
+        key=f"release: {named}: {first.key or first.what}",
+    )

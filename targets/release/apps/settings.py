@@ -1,4 +1,4 @@
-"""What `[tool.fuzzfarm.apps]` says: applications, how each is started, and what its pages show."""
+"""Reads `[tool.fuzzfarm.apps]`, which defines how applications start and what their pages show."""
 
 from __future__ import annotations
 
@@ -13,27 +13,27 @@ from fuzzfarm.targets.support.settings_tables import read
 
 _NAME: Final = re.compile(r"[A-Za-z0-9_-]+")
 NONE: Final = "apps"
-"""Scenario of a project without applications, which says so."""
+"""The placeholder scenario of a project without applications, which reports that there are none."""
 TABLE: Final = "[tool.fuzzfarm.apps"
-"""Beginning of the name of an application's table."""
+"""The prefix of an application's table header, for use in error messages."""
 EXAMPLE: Final = "[tool.fuzzfarm.apps.shop] start = 'python -m shop --port {port}'"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Page:
-    """An entry of `pages`: a request, and what must come."""
+    """An entry of `pages`: a request and the expected response."""
 
     path: str
     status: int = 200
-    """Status of the last answer; redirects are followed, unless it is that of one."""
+    """The expected final status. Redirects are followed unless this is a 3xx status."""
     title: str = ""
-    """The whole title; empty: any."""
+    """The exact expected title. An empty string accepts any title."""
     has: tuple[str, ...] = ()
-    """Texts that the page shows, or that its source has."""
+    """The strings that must occur in the page's visible text or in its source."""
     type: str = ""
-    """Media type; empty: any."""
+    """The expected media type. An empty string accepts any type."""
     form: dict[str, Any] = dataclasses.field(default_factory=dict)
-    """Fields that are filled in, in the form of this page that has them, before it is sent."""
+    """The fields to fill in. The first form of the page that has all of them is submitted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,31 +42,39 @@ class App:
 
     name: str
     start: str
-    """Command line that serves; it stays in the foreground."""
+    """The command line that starts the server, which must stay in the foreground."""
     prepare: tuple[str, ...] = ()
-    """Command lines before it, in order. What they leave running ends with the application."""
+    """The command lines to run first, in order.
+
+    Their background processes end with the application.
+    """
     pages: tuple[dict[str, Any], ...] = ({"path": "/"},)
     quiet: tuple[str, ...] = ()
-    """Parts of lines in its log that are fine."""
+    """The substrings that mark an error or warning as acceptable."""
     logs: tuple[str, ...] = ()
-    """Files that it writes its log to, besides what it prints."""
+    """The log files that are checked in addition to the application's output."""
     start_s: float = 60.0
-    """Wall seconds within which it listens."""
+    """The wall-clock seconds within which the application must listen on its port."""
     page_s: float = 30.0
-    """Wall seconds that a page may take."""
+    """The wall-clock seconds that a page may take."""
 
 
 def names(project: Project) -> tuple[str, ...]:
-    """Scenarios: the names of the applications, or `NONE`. FarmError when one is told wrongly."""
+    """Return the application names as scenarios, or `NONE`.
+
+    Raise FarmError for invalid settings.
+    """
     return tuple(apps(project)) or (NONE,)
 
 
 def apps(project: Project) -> dict[str, App]:
-    """Name → application; FarmError when one is told wrongly."""
+    """Return the applications by name. Raise FarmError for invalid settings."""
     file = project.folder / "pyproject.toml"
     tables = project.settings.get("apps", {})
     if not isinstance(tables, dict):
-        raise FarmError(f"{file}: [tool.fuzzfarm]: apps = {tables!r}: write {EXAMPLE}")
+        raise FarmError(
+            f"{file}: [tool.fuzzfarm]: apps = {tables!r} is not a table: write {EXAMPLE}"
+        )
     found = {name: _app(name, told, f"{file}: {TABLE}.{name}]") for name, told in tables.items()}
     for app in found.values():
         pages(app)
@@ -75,28 +83,28 @@ def apps(project: Project) -> dict[str, App]:
 
 def _app(name: str, told: object, where: str) -> App:
     if not _NAME.fullmatch(name):
-        raise FarmError(f"{where}: a name has letters, digits, - and _")
+        raise FarmError(f"{where}: use only letters, digits, - and _ in the name")
     found = read(App, told, where, name=name)
     for line in (found.start, *found.prepare):
         try:
             words = shlex.split(line)
         except ValueError as error:
-            raise FarmError(f"{where}: {line!r} is no command line: {error}") from None
+            raise FarmError(f"{where}: {line!r} is not a valid command: {error}") from None
         if not words:
-            raise FarmError(f"{where}: {line!r} is no command line: give a program")
+            raise FarmError(f"{where}: {line!r} is an empty command: name a program to run")
     return found
 
 
 def pages(of: App) -> list[Page]:
-    """Its pages; FarmError when one is told wrongly."""
+    """Return the pages of an application. Raise FarmError for invalid settings."""
     found = []
     for number, told in enumerate(of.pages, 1):
         where = f"{TABLE}.{of.name}]: page {number}"
         page = read(Page, told, where)
         if not page.path.startswith("/"):
-            raise FarmError(f"{where}: path = {page.path!r}: begin it with /")
+            raise FarmError(f"{where}: path = {page.path!r} must begin with /")
         for field, value in page.form.items():
             if not isinstance(value, str | int | float):
-                raise FarmError(f"{where}: form: {field} = {value!r}: give a text or number")
+                raise FarmError(f"{where}: form: {field} = {value!r} must be a string or a number")
         found.append(page)
     return found
