@@ -1,11 +1,26 @@
-"""A build hook that stops a build whose result could not be imported."""
+"""The hooks of a build: one chooses the dependencies, and one checks the source tree."""
 
 from __future__ import annotations
 
 import pathlib
+import sys
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+from hatchling.metadata.plugin.interface import MetadataHookInterface
+from packaging.requirements import Requirement
+from packaging.tags import platform_tags
+
+
+class Dependencies(MetadataHookInterface):
+    """The dependencies in pyproject.toml that can be installed on the machine of the build."""
+
+    def update(self, metadata: dict[str, Any]) -> None:
+        """Set the dependencies. Leave out those that need glibc if this is a Linux without it."""
+        has_glibc = any(tag.startswith("manylinux") for tag in platform_tags())
+        omitted = self.config["glibc-only"] if sys.platform == "linux" and not has_glibc else ()
+        listed = self.config["dependencies"]
+        metadata["dependencies"] = [one for one in listed if Requirement(one).name not in omitted]
 
 
 class SourceCheck(BuildHookInterface):

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.targets.discovery import requirements
@@ -149,8 +150,10 @@ def _engine() -> Finding:
     The import runs in a child process, because it loads native code and alters the process.
     """
     version = requirements.installed("atheris")
-    if version is None:
-        return Finding("atheris", "missing", "not installed", "pip install atheris", required=True)
+    fallback = f"coverage comes from {sys_monitoring.MECHANISM}, which is slower"
+    if version is None or not sys_monitoring.finds_atheris():
+        state = "not installed" if version is None else f"{sys_monitoring.VARIABLE} is off"
+        return Finding("atheris", "ok", f"{state}; {fallback}")
     try:
         done = subprocess.run(
             [sys.executable, "-P", "-c", "import fuzzfarm, atheris"],
@@ -165,10 +168,10 @@ def _engine() -> Finding:
         reason = f"the import took more than {IMPORT_TIMEOUT_S:.0f} s"
     else:
         if done.returncode == 0:
-            return Finding("atheris", "ok", version, required=True)
+            return Finding("atheris", "ok", version)
         reason = (done.stderr.strip().splitlines() or [f"exit {done.returncode}"])[-1]
     remedy = "pip install --force-reinstall atheris"
-    return Finding("atheris", "broken", f"{version}: {reason}", remedy, required=True)
+    return Finding("atheris", "broken", f"{version}: {reason}; {fallback}", remedy)
 
 
 def _uv() -> Finding:

@@ -21,8 +21,9 @@ from fuzzfarm.harness.tests.test_tidy import paths
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ROOMS = {"targets", "corpus", "harness", "triage", "reports"}
-PYTHONS = ("3.11", "3.12", "3.13", "3.14")
-PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
+SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+PROJECT = SETTINGS["project"] | SETTINGS["tool"]["hatch"]["metadata"]["hooks"]["custom"]
 BUILD_DEADLINE_S = 120
 
 

@@ -33,10 +33,10 @@ from fuzzfarm.harness.protocol.spec import Spec
 
 DEPTH: Final = 5
 """The maximum number of mutations in a row, each of which is executed."""
-COUNTED: Final = 256
+COUNTED: Final = 48
 """The number of executions in a stretch that counts every branch."""
-SCREENED: Final = 1024
-"""The largest number of executions in a stretch that looks only for new branches."""
+SCREENED: Final = 512
+"""The number of executions in a stretch that looks only for new branches."""
 MAX_COMPARED: Final = 48
 """The maximum number of inputs whose comparisons are recorded between two stretches."""
 
@@ -133,15 +133,13 @@ class Loop:
                     self._execute(b"")
 
     def _round(self) -> None:
-        """Run one stretch in each mode. Screening gets more time while counting finds little."""
+        """Run one stretch in each mode. Counting is several times slower, so its share is small."""
+        self._search(SCREENED, screens=True)
         self.counters.count_all()
         while self._unmeasured:
             self._measure(self._unmeasured.pop())
-        before = len(self._pool.inputs)
         self._search(COUNTED, screens=False)
-        found = len(self._pool.inputs) - before
         self._compare()
-        self._search(SCREENED // (1 + found), screens=True)
 
     def _search(self, executions: int, *, screens: bool) -> None:
         pick, mutate, seed = self._pool.pick, self._mutate, self._rng.getrandbits
@@ -182,6 +180,7 @@ class Loop:
 
     def _try(self, data: bytes, origin: str, parent: Entry | None = None) -> bool:
         """Run an input, and return whether it was kept."""
+        began_s = time.process_time() if self.counters.is_complete else 0.0
         self._execute(data)
         counters = traced_counts.save()
         if counters.count(0) == len(counters):
@@ -189,8 +188,12 @@ class Loop:
         features = features_of(counters)
         if new := features & ~self._features:
             entry = self._pool.add(data, new, is_found=origin == SEARCH)
-            self._unmeasured.append(entry)
-            self._uncompared.append(entry)
+            if began_s:
+                self._describe(entry, counters, began_s)
+            else:
+                self._unmeasured.append(entry)
+            if branches_of(counters) & ~self._branches:
+                self._uncompared.append(entry)
             if entry.is_found:
                 self._path(data).write_bytes(data)
             self._note(counters, origin)
@@ -219,12 +222,15 @@ class Loop:
         self._count_run()
         began_s = time.process_time()
         self._execute(entry.data)
-        took_s = time.process_time() - began_s
         counters = traced_counts.save()
+        self._describe(entry, counters, began_s)
         if new := features_of(counters) & ~self._features:
             entry.unique |= new
             self._note(counters, SEARCH if entry.is_found else IMPORTED)
-        self._pool.describe(entry, counters, took_s if self._by_clock else 100 + sum(counters))
+
+    def _describe(self, entry: Entry, counters: bytes, began_s: float) -> None:
+        cost = time.process_time() - began_s if self._by_clock else 100 + sum(counters)
+        self._pool.describe(entry, counters, cost)
 
     def _compare(self) -> None:
         """Run the latest inputs with the version of the subject that reports comparisons."""

@@ -1,0 +1,158 @@
+"""Whole runs in which atheris cannot be used, on the Python of the test suite."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+from typing import Any
+
+import pytest
+
+from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.instrumentation import sys_monitoring
+
+TARGET = """
+from fuzzfarm import Fuzz, Subject, Target
+
+def check(name):
+    return Fuzz(check=f"{__name__}.code:{name}", summary=name, timeout_s=0.2, max_size_bytes=64)
+
+TARGET = Target(
+    summary="A parser with a deep bug.",
+    checks={name: check(name) for name in ("deep", "calm", "endless")},
+    subjects={
+        "own": Subject(
+            adapter=f"{__name__}.code:make", summary="own", instrument=(f"{__name__}.code",)
+        )
+    },
+)
+"""
+CODE = """
+def make():
+    return None
+
+def deep(data, _subject):
+    if data.startswith(b"GO") and len(data) >= 6:
+        if int.from_bytes(data[2:6], "little") == 0x1BADCAFE:
+            raise KeyError("deep")
+
+def calm(data, _subject):
+    for byte in data[:8]:
+        if byte == 40:
+            continue
+        if byte > 200:
+            break
+
+def endless(data, subject):
+    while data.startswith(b"H"):
+        pass
+    if data.startswith(b"mH"):
+        deep(b"GO\\xfe\\xca\\xad\\x1b", subject)
+"""
+PROPERTY = """
+from hypothesis import given, strategies as st
+
+@given(st.integers(), st.integers())
+def test_pair(one, other):
+    if one == 734567:
+        if other - 1 == 918272:
+            raise KeyError("pair")
+"""
+
+
+@pytest.fixture
+def project(tmp_path: pathlib.Path) -> pathlib.Path:
+    package = tmp_path / "fuzz_targets" / "toy"
+    package.mkdir(parents=True)
+    (package / "__init__.py").write_text(TARGET, encoding="utf-8")
+    (package / "code.py").write_text(CODE, encoding="utf-8")
+    return tmp_path
+
+
+def fuzz(
+    project: pathlib.Path, *words: str, atheris: bool = False
+) -> subprocess.CompletedProcess[str]:
+    variables = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
+    variables |= {"PYTHONPATH": ROOT, "FUZZ_HOME": str(project / "home"), "FUZZ_REQUIRE": ""}
+    variables[sys_monitoring.VARIABLE] = "" if atheris else "off"
+    program = "import sys; from fuzzfarm.harness.cli import main; sys.exit(main())"
+    return subprocess.run(
+        [sys.executable, "-P", "-c", program, *words],
+        cwd=project,
+        env=variables,
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
+
+
+def run(
+    project: pathlib.Path, selection: str, executions: int, *, atheris: bool = False
+) -> dict[str, Any]:
+    """Run a selection, and return the fields of its last job and of the run."""
+    words = ("run", selection, "--executions", str(executions), "--seed", "1", "--json")
+    done = fuzz(project, *words, atheris=atheris)
+    assert done.stderr.count("without atheris") == (not atheris), done.stderr
+    events = {event["event"]: event for event in map(json.loads, done.stdout.splitlines())}
+    return events["JobFinished"] | events["RunFinished"]
+
+
+def needs_atheris() -> None:
+    if not sys_monitoring.finds_atheris():
+        pytest.skip("the comparison needs atheris")
+
+
+def test_comparisons_lead_to_a_crash_with_the_same_id(project: pathlib.Path) -> None:
+    found = run(project, "toy:deep", 20_000)
+    assert (found["exit_code"], len(found["new_crashes"])) == (1, 1)
+    assert 20_000 <= found["executions"] < 20_100
+    needs_atheris()
+    assert run(project, "toy:deep", 100, atheris=True)["known_crashes"] == found["new_crashes"]
+
+
+def test_coverage_goes_on_after_a_hang(project: pathlib.Path) -> None:
+    found = run(project, "toy:endless", 4000)
+    assert len(found["new_crashes"]) == 2
+    assert found["flaky_crashes"] == []
+
+
+def test_pruning_keeps_the_inputs_that_atheris_needs(project: pathlib.Path) -> None:
+    needs_atheris()
+    run(project, "toy:calm", 3000, atheris=True)
+    before = {path for path in (project / "home/corpus/toy/calm").iterdir() if path.is_file()}
+    assert run(project, "toy:calm", 3000)["edges"] > 3
+    pruned = fuzz(project, "corpus", "prune", "toy:calm")
+    assert pruned.returncode == 0, pruned.stderr
+    assert before
+    assert all(path.exists() for path in before)
+    assert len(list((project / "home/corpus/toy/.claims/calm").glob("own*"))) == 2
+
+
+def test_the_gate_is_deterministic(project: pathlib.Path) -> None:
+    words = ("gate", "toy:calm", "toy:deep", "--all", "--executions", "3000", "--json")
+    first, second = (fuzz(project, *words) for _ in range(2))
+
+    def results(done: subprocess.CompletedProcess[str]) -> list[tuple[str, int, int]]:
+        events = map(json.loads, done.stdout.splitlines())
+        ended = (event for event in events if event["event"] == "JobFinished")
+        return sorted((job["job"], job["executions"], job["features"]) for job in ended)
+
+    assert len(results(first)) == 2, first.stderr
+    assert results(first) == results(second)
+
+
+def test_hypothesis_tests_are_guided(project: pathlib.Path) -> None:
+    (project / "test_pair.py").write_text(PROPERTY, encoding="utf-8")
+    found = run(project, "test_pair.py", 2000)
+    assert found["edges"] > 0
+    assert len(found["new_crashes"]) == 1
+
+
+def test_doctor_accepts_the_fallback(project: pathlib.Path) -> None:
+    findings = {item["what"]: item for item in json.loads(fuzz(project, "doctor", "--json").stdout)}
+    assert (findings["atheris"]["state"], findings["atheris"]["required"]) == ("ok", False)
+    assert sys_monitoring.MECHANISM in findings["atheris"]["detail"]
