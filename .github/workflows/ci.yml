@@ -32,6 +32,27 @@ jobs:
           uv python install "$VERSION"
           PYTHON=$(uv python find "$VERSION") .ci/run
 
+  without-atheris:
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { machine: ubuntu-latest, python: "3.15" }
+          - { machine: ubuntu-24.04-arm, python: "3.13" }
+    env:
+      UV_PYTHON: ${{ matrix.python }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: pipx install 'uv>=0.5,<1'
+      - run: uv run fuzz run resp --executions 2000
+      - run: uv run --extra dev pytest harness/tests/test_without_atheris.py
+
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 10

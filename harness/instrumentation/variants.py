@@ -55,9 +55,13 @@ class Source:
         """Return the rewritten code without anything that reports branches."""
         try:
             code = self._rewritten()
-        except Exception:  # Python may reject the rewritten source, although it accepts the real one
+        except (
+            Exception
+        ):  # Python may reject the rewritten source, although it accepts the real one
             return self.plain()
-        excluded = jit.compiled_functions(self.path, self.plain) | exclusions.functions_in(self.name)
+        excluded = jit.compiled_functions(self.path, self.plain) | exclusions.functions_in(
+            self.name
+        )
         return exclusions.restored(code, self.plain(), excluded) if excluded else code
 
     def _version(self, hooks: Hooks) -> types.CodeType:

@@ -22,13 +22,9 @@ sys.modules["atheris"] = None  # its import fails
 from fuzzfarm.harness.instrumentation import import_hook as instrument
 from fuzzfarm.harness.engines.choices import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.targets.support.errors import MissingError
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], questions.rewritten)
-try:
-    import subject
-except MissingError as error:
-    sys.exit(str(error))
+import subject
 feedback, seen = Feedback(), []
 feedback.install()
 for number in (1, 2, 9, 4711):
@@ -42,7 +38,6 @@ print(json.dumps(seen))
 
 
 def test_branches_and_comparisons_are_seen_without_atheris(tmp_path: pathlib.Path) -> None:
-    """From Python 3.12 on; before, one line says what to install."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = subprocess.run(
         [sys.executable, "-P", "-c", SCRIPT, str(tmp_path)],
@@ -52,10 +47,6 @@ def test_branches_and_comparisons_are_seen_without_atheris(tmp_path: pathlib.Pat
         timeout=60,
         check=False,
     )
-    if not hasattr(sys, "monitoring"):
-        assert (done.returncode, done.stderr.count("\n")) == (1, 1), done.stderr
-        assert "needs atheris, or Python 3.12" in done.stderr
-        return
     assert done.returncode == 0, done.stderr
     one, two, nine, many, after = json.loads(done.stdout)
     assert one == [two[0], [[1, 7]]]

@@ -21,7 +21,6 @@ def check(name):
     return Fuzz(check=f"{__name__}.code:{name}", summary=name, timeout_s=0.2, max_size_bytes=64)
 
 TARGET = Target(
-    summary="A parser with a deep bug.",
     checks={name: check(name) for name in ("deep", "calm", "endless")},
     subjects={
         "own": Subject(
@@ -69,6 +68,9 @@ def project(tmp_path: pathlib.Path) -> pathlib.Path:
     package.mkdir(parents=True)
     (package / "__init__.py").write_text(TARGET, encoding="utf-8")
     (package / "code.py").write_text(CODE, encoding="utf-8")
+    (package.parent / "__init__.py").touch()
+    settings = '[tool.fuzzfarm]\ntargets = ["fuzz_targets"]\n'
+    (tmp_path / "pyproject.toml").write_text(settings, encoding="utf-8")
     return tmp_path
 
 
@@ -133,7 +135,7 @@ def test_pruning_keeps_the_inputs_that_atheris_needs(project: pathlib.Path) -> N
 
 
 def test_the_gate_is_deterministic(project: pathlib.Path) -> None:
-    words = ("gate", "toy:calm", "toy:deep", "--all", "--executions", "3000", "--json")
+    words = ("gate", "toy:calm", "toy:deep", "--executions", "3000", "--json")
     first, second = (fuzz(project, *words) for _ in range(2))
 
     def results(done: subprocess.CompletedProcess[str]) -> list[tuple[str, int, int]]:

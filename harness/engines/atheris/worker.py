@@ -22,7 +22,13 @@ from typing import Any, cast
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
-from fuzzfarm.harness.instrumentation import branch_counts, code_words, missing_coverage, sys_monitoring, traced_counts
+from fuzzfarm.harness.instrumentation import (
+    branch_counts,
+    code_words,
+    missing_coverage,
+    sys_monitoring,
+    traced_counts,
+)
 from fuzzfarm.harness.instrumentation.comparisons import STRETCH, Compares
 from fuzzfarm.harness.instrumentation.coverage import Counters, Incidence, find_counters
 from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
