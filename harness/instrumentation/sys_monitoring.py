@@ -34,6 +34,7 @@ _NAME: Final = "fuzzfarm.branches"
 _FREE: Final = (3, 4, 5, 2)
 """The tool IDs to try: those that the standard library does not reserve, and then the
 profiler's."""
+_CALLBACK_MODULES: Final = (__name__, f"{__package__}.traced_counts")
 _numbers: Final[dict[str, int]] = {CUSTOM: 1 << 40}
 """The first branch number of each function, by its mark. It is the same in each process."""
 _branched: Branched | None = None
@@ -126,6 +127,13 @@ def reach(place: int) -> None:
     """Report a custom coverage feature as if it were a branch."""
     if _branched is not None:
         _branched(_CUSTOM_CODE, place, 0)
+
+
+def outside_callbacks(frame: types.FrameType | None) -> types.FrameType | None:
+    """Return the frame that a signal would have interrupted if branches were not traced."""
+    while frame is not None and frame.f_globals.get("__name__") in _CALLBACK_MODULES:
+        frame = frame.f_back
+    return frame
 
 
 _CUSTOM_CODE: Final = reach.__code__.replace(co_consts=(*reach.__code__.co_consts, CUSTOM))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 from typing import Any
@@ -46,18 +47,22 @@ def calm(data, _subject):
             break
 
 def endless(data, subject):
-    while data.startswith(b"H"):
+    while not data:  # the first execution of a worker
         pass
-    if data.startswith(b"mH"):
-        deep(b"GO\\xfe\\xca\\xad\\x1b", subject)
+    deep(data, subject)
 """
 PROPERTY = """
 from hypothesis import given, strategies as st
+from pair import check
 
 @given(st.integers(), st.integers())
 def test_pair(one, other):
+    check(one, other)
+"""
+PAIR = """
+def check(one, other):
     if one == 734567:
-        if other - 1 == 918272:
+        if other == one + 918272:
             raise KeyError("pair")
 """
 
@@ -109,15 +114,19 @@ def needs_atheris() -> None:
 
 
 def test_comparisons_lead_to_a_crash_with_the_same_id(project: pathlib.Path) -> None:
-    found = run(project, "toy:deep", 20_000)
+    found = run(project, "toy:deep", 10_000)
     assert (found["exit_code"], len(found["new_crashes"])) == (1, 1)
-    assert 20_000 <= found["executions"] < 20_100
+    assert 10_000 <= found["executions"] < 10_100
     needs_atheris()
-    assert run(project, "toy:deep", 100, atheris=True)["known_crashes"] == found["new_crashes"]
+    shutil.rmtree(project / "home")
+    seeds = project / "fuzz_targets/toy/corpus/seeds"
+    seeds.mkdir(parents=True)
+    (seeds / "deep").write_bytes(b"GO\xfe\xca\xad\x1b")
+    assert run(project, "toy:deep", 100, atheris=True)["new_crashes"] == found["new_crashes"]
 
 
 def test_coverage_goes_on_after_a_hang(project: pathlib.Path) -> None:
-    found = run(project, "toy:endless", 4000)
+    found = run(project, "toy:endless", 10_000)
     assert len(found["new_crashes"]) == 2
     assert found["flaky_crashes"] == []
 
@@ -148,6 +157,7 @@ def test_the_gate_is_deterministic(project: pathlib.Path) -> None:
 
 
 def test_hypothesis_tests_are_guided(project: pathlib.Path) -> None:
+    (project / "pair.py").write_text(PAIR, encoding="utf-8")
     (project / "test_pair.py").write_text(PROPERTY, encoding="utf-8")
     found = run(project, "test_pair.py", 2000)
     assert found["edges"] > 0

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator
 from types import CodeType, FrameType
 
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
-from fuzzfarm.harness.instrumentation import preloaded
+from fuzzfarm.harness.instrumentation import preloaded, sys_monitoring
 from fuzzfarm.harness.workers.import_time import SILENCE_S, Patience
 
 TICK_S = 0.02
@@ -94,7 +94,7 @@ class Watch:
         signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
 
     def _tick(self, _number: int, frame: FrameType | None) -> None:
-        count = self._count()
+        count, frame = self._count(), sys_monitoring.outside_callbacks(frame)
         if count != self._last:
             self._raised = 0
         elif self._raised >= SWALLOWED:

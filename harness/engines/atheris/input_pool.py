@@ -42,7 +42,7 @@ class Entry:
 
 
 class Pool:
-    """The kept inputs. As in libFuzzer, it prefers those that are new, fast or take rare branches."""
+    """The kept inputs. Those that are new, are fast or take rare branches are picked more often."""
 
     def __init__(self, rng: random.Random) -> None:
         self._random = rng.random
