@@ -52,6 +52,7 @@ def test_branches_and_comparisons_are_seen_without_atheris(tmp_path: pathlib.Pat
     assert one == [two[0], [[1, 7]]]
     assert two == [one[0], [[2, 7]]]
     assert set(nine[0]) - set(one[0])
-    assert set(many[0]) - set(nine[0])
+    # The line tracing of Python 3.11 cannot see a branch within one line.
+    assert bool(set(many[0]) - set(nine[0])) == hasattr(sys, "monitoring")
     assert [9, 4711] in nine[1]
     assert after == many
