@@ -150,7 +150,7 @@ def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -
     """Whatever made the installer choose it."""
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
-        MissingError, match=rf"asked for sqlparse=={PINNED}, and uv installed 0.5.1"
+        MissingError, match=rf"asked for sqlparse=={PINNED}, but uv installed 0.5.1"
     ):
         environments.keep(tmp_path / "env", recipe, ())
     assert not (tmp_path / "env").exists()
@@ -194,7 +194,7 @@ def test_what_cannot_be_installed_is_told(
         ("x==", "malformed requirement"),
         ("./folder", "malformed requirement"),
         ("-r file", "malformed requirement"),
-        ("x @ https://host.invalid/x.whl", "is an address"),
+        ("x @ https://host.invalid/x.whl", "is a URL or path"),
         ("SQLParse<1", "names the subject's own package, which is pinned to 0.5.0"),
     ],
 )
@@ -240,7 +240,7 @@ def test_a_name_tells_what_is_inside() -> None:
 
 def test_a_malformed_range_is_told() -> None:
     """Of the pins that a subject declares."""
-    with pytest.raises(FarmError, match="'old' is no version range"):
+    with pytest.raises(FarmError, match="'old' is not a version range"):
         environments.wanted_requirements(subject("a", (), {"old": ("b",)}), "4", ())
 
 

@@ -35,13 +35,13 @@ FAILING = {
     "TestLock::runTest": "AssertionError in test_own.Lock.third: the lock opens",
 }
 LEFT_OUT = {
-    "test_expected": "expected to fail: marked so",
-    "TestOfClass::test_of_a_known_bug": "expected to fail: marked so",
+    "test_expected": "expected to fail: marked with xfail or expectedFailure",
+    "TestOfClass::test_of_a_known_bug": "expected to fail: marked with xfail or expectedFailure",
     "test_skipped": "skipped: not today",
     "test_with_a_broken_fixture": "setup failed: no such device",
     "test_with_a_fixture_that_leaves": "setup failed: no database",
-    "test_with_a_fixture_that_dies": "has no more turns: it ended 5 processes",
-    "test_dies": "has no more turns: it ended 5 processes",
+    "test_with_a_fixture_that_dies": "stopped after killing 5 worker processes",
+    "test_dies": "stopped after killing 5 worker processes",
 }
 
 
@@ -136,9 +136,9 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
     for test, why in LEFT_OUT.items():
         assert told[test].endswith(why)
     for test in FAILING.keys() - LEFT_OUT.keys():
-        assert told[test].endswith("fails in 1 way"), told
+        assert told[test].endswith(", 1 distinct failure"), told
     assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", told["test_holds"])
-    assert told["test_of_nothing"].endswith("refuse every test case")
+    assert told["test_of_nothing"].endswith("rejected every test case")
     idle = sum(not re.match(r"[\d,]+ executions", line) for line in told.values())
     assert f"\n{idle} of {len(told)} tests ran no test case\n" in done.stdout
 
@@ -219,8 +219,8 @@ def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
 @pytest.mark.parametrize(
     ("code", "options", "why"),
     [
-        ("def test_plain(): pass\n", "", "no Hypothesis test among the 1 that it collects"),
-        ("def test_plain(): pass\n", " -k rare", "options leave out 1"),
+        ("def test_plain(): pass\n", "", "no Hypothesis test among the 1 collected tests"),
+        ("def test_plain(): pass\n", " -k rare", "options deselect 1"),
         ("import nowhere\n", "", "No module named 'nowhere'"),
         ("import pytest\npytest.skip('no cat', allow_module_level=True)", "", "Skipped: no cat"),
         ("", "", "no Hypothesis test among the 0"),

@@ -1,4 +1,4 @@
-"""Check: an input is accepted iff a second parser or a strict grammar accepts it, as one value."""
+"""The `agree` check: the subject accepts the same inputs as a second parser, with equal values."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from fuzzfarm.targets.formats.implementation import (
     modes,
     outcome,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.formats.wording import reworded
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Violation when verdict or value differ and no exemption applies."""
+    """Raise Violation if the verdict or the value differs and no known deviation applies."""
     for variant in modes(subject, data):
         if variant.compare is not None:
             variant.compare(data)
@@ -32,22 +32,22 @@ def check(data: bytes, subject: Implementation) -> None:
                 exemption.excuses(data, mine, theirs) for exemption in partner.exemptions
             ):
                 continue
-            raise Violation(f"agree: {variant.name} {found[0]}", found[1])
+            raise reworded(f"agree: {variant.name} {found[0]}", found[1])
 
 
 def _compare(
     mine: Outcome, theirs: Outcome, subject: Implementation, partner: Partner
 ) -> tuple[str, str] | None:
-    """What differs, and details; None: nothing."""
+    """Return the kind of difference and its details, or None if the outcomes agree."""
     if mine.accepted and not theirs.accepted:
         return (
             f"accepts what {partner.name} refuses: {theirs.refused}",
-            f"as {brief(mine.value)}",
+            f"the subject returns {brief(mine.value)}",
         )
     if theirs.accepted and not mine.accepted:
         return (
             f"refuses what {partner.name} accepts: {mine.refused}",
-            f"as {brief(theirs.value)}",
+            f"{partner.name} returns {brief(theirs.value)}",
         )
     if not mine.accepted or partner.verdict_only:
         return None

@@ -1,4 +1,4 @@
-"""HTTP path resolution: static files of eleven servers and of the farm's own resolver."""
+"""HTTP path resolution in the static file handlers of eleven servers and a reference resolver."""
 
 from __future__ import annotations
 
@@ -12,25 +12,25 @@ KNOWN_FILES: Final = (
     *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
     *("flask", "cherrypy", "twisted", "http-server"),
 )
-"""Subjects that serve the farm's files. On any other, `serve` would not send a single request."""
+"""The subjects that serve the test site. On any other subject, `serve` would send no requests."""
 
 TARGET = Target(
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.path.servers.reference:server",
-            summary="the farm's own resolver, with hosts, hidden and blocked names and scripts",
+            summary="fuzzfarm's resolver, with virtual hosts, access rules and scripts",
             instrument=("fuzzfarm.targets.path.reference",),
         ),
         "aiohttp": Subject(
             adapter="fuzzfarm.targets.path.servers.aiohttp:server",
-            summary="static routes of aiohttp, with and without symbolic links and listings",
+            summary="aiohttp's static routes, with and without symbolic links and listings",
             package="aiohttp",
             instrument=("aiohttp.web_urldispatcher", "aiohttp.web_fileresponse", "aiohttp.helpers"),
             requires=("aiohttp>=3.8",),
         ),
         "starlette": Subject(
             adapter="fuzzfarm.targets.path.servers.starlette:server",
-            summary="StaticFiles of Starlette, with and without html mode and symbolic links",
+            summary="Starlette's StaticFiles, with and without HTML mode and symbolic links",
             package="starlette",
             instrument=("starlette.staticfiles", "starlette.responses", "starlette.routing"),
             requires=("starlette>=0.12",),
@@ -38,7 +38,7 @@ TARGET = Target(
         ),
         "sanic": Subject(
             adapter="fuzzfarm.targets.path.servers.sanic:server",
-            summary="static routes of Sanic, with links, index and listing where it has them",
+            summary="Sanic's static routes, with links, index and listing if the release has them",
             package="sanic",
             instrument=(
                 *("sanic.mixins.static", "sanic.mixins.routes", "sanic.response", "sanic.handlers"),
@@ -53,22 +53,22 @@ TARGET = Target(
         ),
         "litestar": Subject(
             adapter="fuzzfarm.targets.path.servers.litestar:server",
-            summary="static files of Litestar, with and without html mode",
+            summary="Litestar's static files, with and without HTML mode",
             package="litestar",
             instrument=("litestar.static_files", "litestar.response.file", "litestar.file_system"),
             requires=("litestar>=2.0",),
-            pins={"<3": ("sniffio>=1.3",)},  # which anyio no longer brings along
+            pins={"<3": ("sniffio>=1.3",)},  # anyio does not install it
         ),
         "tornado": Subject(
             adapter="fuzzfarm.targets.path.servers.tornado:server",
-            summary="StaticFileHandler of Tornado, with and without an index",
+            summary="Tornado's StaticFileHandler, with and without an index",
             package="tornado",
             instrument=("tornado.web", "tornado.httputil"),
             requires=("tornado>=6",),
         ),
         "werkzeug": Subject(
             adapter="fuzzfarm.targets.path.servers.werkzeug:server",
-            summary="SharedDataMiddleware and send_from_directory of Werkzeug",
+            summary="Werkzeug's SharedDataMiddleware and send_from_directory",
             package="Werkzeug",
             instrument=(
                 *("werkzeug.middleware.shared_data", "werkzeug.utils", "werkzeug.security"),
@@ -78,14 +78,14 @@ TARGET = Target(
         ),
         "bottle": Subject(
             adapter="fuzzfarm.targets.path.servers.bottle:server",
-            summary="static_file of Bottle",
+            summary="Bottle's static_file",
             package="bottle",
             instrument=("bottle",),
             requires=("bottle>=0.12",),
         ),
         "flask": Subject(
             adapter="fuzzfarm.targets.path.servers.flask:server",
-            summary="static folders and send_from_directory of Flask",
+            summary="Flask's static folders and send_from_directory",
             package="Flask",
             instrument=("flask.helpers", "flask.scaffold", "flask.sansio", "flask.app"),
             requires=("Flask>=1.1",),
@@ -96,7 +96,7 @@ TARGET = Target(
         ),
         "cherrypy": Subject(
             adapter="fuzzfarm.targets.path.servers.cherrypy:server",
-            summary="tools.staticdir of CherryPy, behind cheroot's reader of requests",
+            summary="CherryPy's tools.staticdir with cheroot's request parser",
             package="CherryPy",
             instrument=("cherrypy.lib.static", "cherrypy.lib.httputil", "cherrypy.lib.cptools"),
             requires=("CherryPy>=18.7",),
@@ -104,7 +104,7 @@ TARGET = Target(
         ),
         "twisted": Subject(
             adapter="fuzzfarm.targets.path.servers.twisted:server",
-            summary="static.File of twisted.web",
+            summary="twisted.web's static.File",
             package="Twisted",
             instrument=(
                 *("twisted.web.static", "twisted.web.resource", "twisted.web.util"),
@@ -114,56 +114,56 @@ TARGET = Target(
         ),
         "http-server": Subject(
             adapter="fuzzfarm.targets.path.servers.stdlib:server",
-            summary="SimpleHTTPRequestHandler of the standard library",
+            summary="the standard library's SimpleHTTPRequestHandler",
             instrument=("http.server",),
         ),
         "wsgi": Subject(
             adapter="fuzzfarm.targets.path.servers.attached:wsgi_app",
-            summary="a WSGI application of yours",
+            summary="your WSGI application",
             argument="MODULE:APP",
         ),
         "asgi": Subject(
             adapter="fuzzfarm.targets.path.servers.attached:asgi_app",
-            summary="an ASGI application of yours",
+            summary="your ASGI application",
             argument="MODULE:APP",
         ),
         "tcp": Subject(
             adapter="fuzzfarm.targets.path.servers.attached:server_at",
-            summary="a server that runs on this machine",
+            summary="your HTTP server, running on this machine",
             argument="HOST:PORT",
         ),
     },
     checks={
         "contain": Fuzz(
             check="fuzzfarm.targets.path.contain:check",
-            summary="nothing outside the root is read or revealed, no redirect leaves the host",
+            summary="nothing outside the root is read or revealed, and no redirect leaves the host",
             grammar=GRAMMAR,
             weight=2.0,
             sensitive=True,
         ),
         "policy": Fuzz(
             check="fuzzfarm.targets.path.policy:check",
-            summary="rules about files hold for the real file, however its name is spelled",
+            summary="access rules apply to the real file, however its name is spelled",
             grammar=GRAMMAR,
             subjects=RULED,
             sensitive=True,
         ),
         "serve": Fuzz(
             check="fuzzfarm.targets.path.serve:check",
-            summary="ordinary requests get exactly the file that they are for",
+            summary="plain requests get exactly the requested file or range",
             grammar=GRAMMAR,
             subjects=KNOWN_FILES,
             sensitive=True,
         ),
         "total": Fuzz(
             check="fuzzfarm.targets.path.total:check",
-            summary="any request gets a proper HTTP answer, and no server error",
+            summary="every request gets a well-formed response that is not a server error",
             grammar=GRAMMAR,
             sensitive=True,
         ),
         "linear": Fuzz(
             check="fuzzfarm.targets.path.linear:check",
-            summary="what a request costs grows no faster than its length",
+            summary="response time grows at most linearly with the length of the request",
             grammar=GRAMMAR,
             seeds="linear",
             max_size_bytes=1024,
@@ -173,20 +173,20 @@ TARGET = Target(
         ),
     },
     faults={
-        "dots-pass": Fault("dot segments are not refused, nor is what they lead to"),
+        "dots-pass": Fault("dot segments are accepted and may leave the root"),
         "decodes-twice": Fault("escapes are decoded twice"),
         "slashes-decode": Fault("encoded slashes become separators"),
-        "overlong": Fault("overlong UTF-8 of dots and slashes is taken for them"),
-        "contains-by-prefix": Fault("a sibling whose name begins like the root's counts as inside"),
-        "links-pass": Fault("where a symbolic link leads is not looked at"),
-        "blocks-the-spelling": Fault("blocked names are compared as spelled", ("policy",)),
-        "hides-the-spelling": Fault("hidden names are compared as spelled", ("policy",)),
-        "host-anchors-the-root": Fault("a forged Host chooses the root it is contained in"),
-        "runs-the-neighbours-script": Fault("scripts are not contained, only files", ("policy",)),
-        "nul-fails": Fault("a zero byte ends in an exception"),
-        "script-by-lower-case": Fault("scripts are known by small letters only", ("policy",)),
+        "overlong": Fault("overlong UTF-8 is decoded to dots and slashes"),
+        "contains-by-prefix": Fault("a sibling with the root's name as prefix counts as inside"),
+        "links-pass": Fault("symbolic links may leave the root"),
+        "blocks-the-spelling": Fault("blocked names are matched unnormalized", ("policy",)),
+        "hides-the-spelling": Fault("hidden names are missed through links", ("policy",)),
+        "host-anchors-the-root": Fault("a forged Host header chooses the root directory"),
+        "runs-the-neighbours-script": Fault("scripts outside the root may run", ("policy",)),
+        "nul-fails": Fault("a NUL byte raises an exception"),
+        "script-by-lower-case": Fault("only a lower-case .php marks a script", ("policy",)),
         "zero-quality-accepts": Fault("a coding with quality 0 counts as accepted", ("policy",)),
-        "index-of-a-file": Fault("a file is served below its own name", ("policy",)),
-        "redirects-by-the-path": Fault("directories redirect to what the path says", ("contain",)),
+        "index-of-a-file": Fault("a file is served with a trailing slash", ("policy",)),
+        "redirects-by-the-path": Fault("directory redirects echo the request path", ("contain",)),
     },
 )

@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit import remarks
 
 TIMED_OUT: Final = "no end within the time"
 CLOSED: Final = "the connection is closed without an answer"
-"""Problems of an answer. They are part of crash IDs."""
+"""Problems of a response. These texts are part of crash IDs."""
 SILENT: Final = "the server did not respond within 5 s: see whether it hangs, and restart it"
 HANGS_UP: Final = (
     "the server closed the connection without a response: see its log, "
@@ -21,14 +21,14 @@ HANGS_UP: Final = (
 NOT_HTTP: Final = "the responses were not HTTP: check that the port serves plain HTTP, without TLS"
 LOGIN: Final = "the server demanded a login (401 or 407): turn authentication off for the test"
 THROTTLED: Final = "the server limited the request rate (429): turn the limit off for the test"
-FAILS: Final = "the server failed with status 5xx: see its log, and start the services behind it"
+FAILS: Final = "the server failed with status 5xx: see its log, and start the services it needs"
 REJECTS: Final = (
     "the server rejected all requests (4xx other than 404): "
     "check that it serves plain HTTP for the host localhost"
 )
 UNAVAILABLE: Final = (502, 503, 504)
 STREAK: Final = 20
-"""Responses in a row that mean that a server rejects or fails everything. Fewer are normal."""
+"""The number of error responses in a row that shows that a server rejects or fails everything."""
 
 
 class KilledError(ServerGoneError):
@@ -53,7 +53,7 @@ class Vitals:
 
     @property
     def timed_out(self) -> bool:
-        """Whether the first request of this execution waited in vain."""
+        """Whether the first request of this execution timed out."""
         return self._first is not None and self._first.problem == TIMED_OUT
 
     @contextlib.contextmanager

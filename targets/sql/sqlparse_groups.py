@@ -1,6 +1,6 @@
-"""How sqlparse groups tokens: in statements of a small grammar each rule is a group of its own.
+"""Checks sqlparse's token groups against the derivation of a statement in a small grammar.
 
-Nothing here parses SQL a second time: the grammar's rules are named as the classes of groups.
+Each grammar rule corresponds to a group class, so no second SQL parser is needed.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from sqlparse import tokens
 from fuzzfarm.targets.sql.groupings import match as match_statement
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.productions import Match
+from fuzzfarm.targets.sql.wording import reworded
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLASSES: Final[Mapping[str, str]] = {
@@ -24,13 +25,13 @@ CLASSES: Final[Mapping[str, str]] = {
     **{"parenthesis": "Parenthesis", "where": "Where", "comparison": "Comparison"},
     **{"values": "Values", "typed_literal": "TypedLiteral"},
 }
-"""Rules → the classes of sqlparse.sql that group what they write."""
+"""Maps grammar rules to the classes in `sqlparse.sql` that must group their text."""
 _OTHER_BLANKS: Final = re.compile(r"[^\S ]|  ")
-"""Blanks that keywords of several words may not know: another cause than the words."""
+"""Whitespace other than one space. Multi-word keywords may fail on it, which is a separate bug."""
 
 
 def groups(text: str, _choices: Choices) -> None:
-    """Each rule's text is a group of its class, and what is in it answers for itself."""
+    """Check that each rule's text is a group of the right class, with correct accessors."""
     match = match_statement(text)
     if match is None:
         return
@@ -39,28 +40,41 @@ def groups(text: str, _choices: Choices) -> None:
     for part, above in _parts(match, "statement"):
         wanted = CLASSES.get(part.rule)
         if wanted is None or (wanted == "TypedLiteral" and above == "function"):
-            continue  # an argument on its own is none
+            continue  # sqlparse does not group a typed literal that is the only argument
         inside = text[part.start : part.end]
         group = found.get((wanted, inside))
         if group is None:
             blanks = " between other blanks" if _OTHER_BLANKS.search(inside) else ""
             told = f"groups: no {wanted} is made of {_told(part, text)} in {above}{blanks}"
-            raise Violation(told, f"{inside!r} in {text!r}")
+            raise reworded(told, f"{inside!r} in {text!r}")
         _require_answers(part, group, text)
 
 
 def _require_kinds(text: str) -> None:
-    """Words in capitals are the grammar's own, and those in small letters are names."""
+    """Check the statement type and token types: upper-case words are keywords, the others names."""
     (statement,) = sqlparse.parse(text)
     verb = text.split(maxsplit=1)[0]
     if statement.get_type() != verb:
-        raise Violation(f"groups: get_type does not answer {verb}", statement.get_type())
+        raise Violation(
+            f"groups: get_type does not return {verb}",
+            key=f"groups: get_type does not answer {verb}",
+            expected=verb,
+            actual=statement.get_type(),
+        )
     for token in statement.flatten():
         word = token.value.split(maxsplit=1)[0] if token.value.strip() else ""
         if word.islower() and word.isidentifier() and token.ttype not in tokens.Name:
-            raise Violation("groups: a name is none", f"{word!r} is {token.ttype} in {text!r}")
+            raise Violation(
+                "groups: a name is not tokenized as a name",
+                f"{word!r} is {token.ttype} in {text!r}",
+                key="groups: a name is none",
+            )
         if word.isupper() and word.isalpha() and token.ttype in (tokens.Name, tokens.Error):
-            raise Violation(f"groups: {word} is taken for a name", repr(text))
+            raise Violation(
+                f"groups: the keyword {word} is tokenized as a name",
+                repr(text),
+                key=f"groups: {word} is taken for a name",
+            )
 
 
 def _all(text: str) -> Iterator[Any]:
@@ -73,14 +87,14 @@ def _all(text: str) -> Iterator[Any]:
 
 
 def _parts(match: Match, above: str) -> Iterator[tuple[Match, str]]:
-    """All parts, the innermost first, each with the rule that it is in."""
+    """Yield all parts, innermost first, each with the enclosing rule that forms a group."""
     for part in match.parts:
         yield from _parts(part, part.rule if part.rule in CLASSES else above)
         yield part, above
 
 
 def _told(part: Match, text: str) -> str:
-    """The rule, and the operator or keyword that is the grammar's own."""
+    """Describe a part by its rule and, if it has one, its operator."""
     for inner in part.parts:
         if inner.rule in ("operator", "compared"):
             return f"{part.rule} by {' '.join(text[inner.start : inner.end].split())}"
@@ -113,11 +127,17 @@ def _require_answers(part: Match, group: Any, text: str) -> None:
         case _:
             return
     if answer != wanted:
-        raise Violation(f"groups: a {part.rule} answers otherwise", f"{answer} of {inside!r}")
+        raise Violation(
+            f"groups: an accessor of the {part.rule} group returns a wrong result",
+            repr(inside),
+            key=f"groups: a {part.rule} answers otherwise",
+            expected=wanted,
+            actual=answer,
+        )
 
 
 def _nested(part: Match, text: str) -> int:
-    """The branches of cases within a case."""
+    """Count the branches of the CASE expressions nested in a CASE expression."""
     return sum(
         text[below.start : below.end].count(word)
         for below in part.walk()

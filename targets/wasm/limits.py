@@ -1,13 +1,15 @@
-"""Check: a hostile module is stopped by its budget, and the engine works on as before.
+"""The `limits` check: resource limits stop a hostile module, and the engine still works afterwards.
 
-Every valid module runs with little fuel, memory and table space. Where it ends by itself it ends as
-in the interpreter with the same limits: `memory.grow` and `table.grow` above them give -1.
+Every valid module runs with little fuel, memory and table space. A call that finishes must match
+the interpreter with the same limits, in which `memory.grow` and `table.grow` beyond a limit return
+-1.
 """
 
 from __future__ import annotations
 
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.encoder import encode
@@ -53,17 +55,18 @@ _ANSWER: Final = encode(
 
 
 def check(data: bytes, subject: Any) -> None:
-    """Violation when a limit does not hold; other inputs than valid modules say nothing."""
+    """Raise Violation if a limit is not enforced. Invalid modules are skipped."""
     try:
         checked = validate(decode(data))
     except (Invalid, Unsupported):
         return
     if not checked.features <= subject.features or not _bounded(checked, subject):
         return
+    note("limits", BUDGET)
     try:
         program = subject.start(data, BUDGET)
     except (Refused, Unlinkable):
-        return  # `load` looks into that
+        return  # `load` checks rejections
     if isinstance(program, Outcome):
         _require_ended("start", program)
     else:
@@ -76,7 +79,7 @@ def check(data: bytes, subject: Any) -> None:
 
 
 def _bounded(checked: Checked, subject: Any) -> bool:
-    """Whether nothing grows that the engine's release cannot limit."""
+    """Return whether the release can limit growth, or the module never grows anything."""
     if subject.has_limits:
         return True
     codes = {item[0] for body in checked.module.bodies for item in body.code}
@@ -92,6 +95,7 @@ def _run(checked: Checked, program: Any, subject: Any) -> None:
             arguments = _arguments(checked, export.index)
             if arguments is None:
                 continue
+            note("call", (export.name, arguments))
             found = program.call(export.name, arguments)
             _require_ended("call", found)
             _require_sizes(checked, program)
@@ -104,7 +108,7 @@ def _run(checked: Checked, program: Any, subject: Any) -> None:
 
 
 def _instance(checked: Checked) -> Instance | None:
-    """The interpreter on the same budget, but with more fuel; None: it makes no statement."""
+    """Instantiate on the interpreter with the same limits but more fuel. Return None on failure."""
     budget = Budget(None, BUDGET.memory_bytes, BUDGET.table_elements)
     made: list[Instance] = []
 
@@ -122,21 +126,29 @@ def _instance(checked: Checked) -> Instance | None:
 def _compared(
     instance: Instance, checked: Checked, export: Export, arguments: list[Any], found: Outcome
 ) -> Instance | None:
-    """The interpreter after the same call, unless it makes no statement on what follows."""
+    """Compare a call with the interpreter. Return the instance, or None if it is undetermined."""
     instance.fuel = MAX_FUEL
     try:
         mine = instance.call(export.name, arguments)
     except Undetermined as open_:
         if str(open_) == "fuel":
             raise Violation(
-                f"limits: a program ends that needs more fuel than there is: {found.kind}"
+                f"limits: a program finishes although it needs more fuel than it has: {found.kind}",
+                key=f"limits: a program ends that needs more fuel than there is: {found.kind}",
             ) from open_
         return None
     if mine.kind != found.kind:
-        raise Violation(f"limits: {mine.kind} expected, not {found.kind}", export.name)
+        raise Violation(
+            f"limits: {mine.kind} expected, not {found.kind}",
+            f"in {export.name}",
+            expected=mine.kind,
+            actual=found.kind,
+        )
     letters = checked.context.functions[export.index].results
     if mine.kind == "values" and not all(map(same, letters, mine.values, found.values)):
-        raise Violation("limits: results differ", f"{mine.values}, {found.values}")
+        raise Violation(
+            "limits: results differ", f"in {export.name}", expected=mine.values, actual=found.values
+        )
     return instance
 
 
@@ -159,7 +171,10 @@ def _require_sizes(checked: Checked, program: Any) -> None:
         if export.kind == MEMORY:
             size = len(program.memory(export.name))
             if size > PAGES * PAGE_BYTES:
-                raise Violation("limits: memory is larger than its limit", f"{size} bytes")
+                raise Violation(
+                    "limits: memory is larger than its limit",
+                    f"it has {size} bytes, and the limit is {PAGES * PAGE_BYTES}",
+                )
         elif export.kind == TABLE and program.table_size(export.name) > (
             BUDGET.table_elements or 0
         ):
@@ -167,7 +182,7 @@ def _require_sizes(checked: Checked, program: Any) -> None:
 
 
 def _timed(data: bytes, checked: Checked, subject: Any) -> None:
-    """Stopped from outside at once: every call of code that was reached ends so."""
+    """Check that every call is interrupted once the epoch deadline has passed."""
     if checked.module.start is not None:
         return
     program = subject.start(data, TIMED)
@@ -178,9 +193,13 @@ def _timed(data: bytes, checked: Checked, subject: Any) -> None:
         arguments = _arguments(checked, export.index) if export.kind == FUNCTION else None
         if arguments is None or export.index < len(checked.module.imported(FUNCTION)):
             continue
+        note("call after the deadline", (export.name, arguments))
         found = program.call(export.name, arguments)
         if found.kind != OUT_OF_TIME:
-            raise Violation(f"limits: not stopped when its time is over: {found.kind}")
+            raise Violation(
+                f"limits: a call is not interrupted after its deadline: {found.kind}",
+                key=f"limits: not stopped when its time is over: {found.kind}",
+            )
 
 
 def _require_usable(subject: Any) -> None:
