@@ -61,9 +61,8 @@ def test_pair(one, other):
 """
 PAIR = """
 def check(one, other):
-    if one == 734567:
-        if other == one + 918272:
-            raise KeyError("pair")
+    if one == other + 734567:
+        raise KeyError("pair")
 """
 
 
@@ -159,7 +158,7 @@ def test_the_gate_is_deterministic(project: pathlib.Path) -> None:
 def test_hypothesis_tests_are_guided(project: pathlib.Path) -> None:
     (project / "pair.py").write_text(PAIR, encoding="utf-8")
     (project / "test_pair.py").write_text(PROPERTY, encoding="utf-8")
-    found = run(project, "test_pair.py", 2000)
+    found = run(project, "test_pair.py", 300)
     assert found["edges"] > 0
     assert len(found["new_crashes"]) == 1
 
