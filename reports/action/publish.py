@@ -16,8 +16,8 @@ from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.command import follow
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, Registry, discover
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export import sarif
-from fuzzfarm.triage.export.entry import entries
 
 
 def publish(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
