@@ -24,6 +24,7 @@ MOST_DETAIL: Final = 450
 """The number of characters that are shown of a note, or of a line of a violation."""
 MOST_CAUSES: Final = 8
 """The number of errors inside an exception group that are shown."""
+_MACHINERY: Final = ("fuzzfarm.harness.", "fuzzfarm.targets.toolkit.")
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
@@ -52,7 +53,16 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         kind=crash.kind,
         notes=tuple(map(_cut_line, notes.split(example.failure.text)[0][-MOST_LINES:])),
         details=_details(example.failure, crash.title),
+        checked_at="" if location else _checked_at(example.failure),
     )
+
+
+def _checked_at(failure: Failure) -> str:
+    """Return the line of the check that raised a violation; empty for any other failure."""
+    frames = [it for it in failure.frames if not it.module.startswith(_MACHINERY)]
+    if failure.kind != "oracle" or not frames:
+        return ""
+    return f"{_short(frames[-1].file)}:{frames[-1].line}"
 
 
 def _details(failure: Failure, title: str) -> tuple[str, ...]:
@@ -151,6 +161,8 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
     if found.causes not in ((), (found.title,)):
         what += ["  in its exception group:", *(f"    {line}" for line in found.causes)]
     what += [f"  {line}" for line in (*found.notes, *found.details)]
+    if found.checked_at:
+        what.append(f"  checked at {found.checked_at}")
     if found.whose:
         what.append(f"  {_attribution(found)}")
     if found.notes:  # the notes already show what the input means

@@ -141,6 +141,8 @@ class CrashTold(NamedTuple):
     kind: str = ""
     notes: tuple[str, ...] = ()
     details: tuple[str, ...] = ()
+    checked_at: str = ""
+    """The `file:line` of the check that raised a violation, if no code of the subject failed."""
 
 
 class WorkerDied(NamedTuple):

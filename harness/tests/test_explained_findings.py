@@ -71,6 +71,7 @@ def test_a_run_shows_what_was_sent_expected_and_received(tmp_path):
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"double": example}))
     done = farm.hunt("run", "double", "--minutes", "2", crashes=2)
     assert "  sent: ('DOUBLE', 2)\n  expected: 4\n  actual:   5\n" in done.stdout
+    assert "  checked at examples/double/check.py:7\n" in done.stdout
     assert "  sent: ('DOUBLE', 9)\n" in done.stdout, "a note survives the death of its process"
     (crash,) = (name for name, record in farm.crashes.items() if record["kind"] == "oracle")
     assert "sent: ('DOUBLE', 2)" in farm.triage("show", crash).stdout

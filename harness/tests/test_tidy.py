@@ -284,7 +284,9 @@ def test_what_is_no_text_is_an_input() -> None:
     """A core file or another thing that a program left is not committed by accident."""
     texts = {file.path for file in own_files()}
     others = {path.relative_to(ROOT).as_posix() for path in paths(ROOT)} - texts
-    assert [path for path in others if not re.search(r"^corpus/|/data/|/seeds/|^docs/.*\.png$", path)] == []
+    assert [
+        path for path in others if not re.search(r"^corpus/|/data/|/seeds/|^docs/.*\.png$", path)
+    ] == []
 
 
 def test_exceptions_are_still_needed() -> None:

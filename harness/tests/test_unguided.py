@@ -332,8 +332,8 @@ def test_a_mismatch_in_the_middle_of_a_run_ends_only_guidance(
 )
 def test_the_self_test_detects_a_change(changes: dict[str, str], tmp_path: pathlib.Path) -> None:
     program = (
-        "from fuzzfarm.harness.engines.choices import guidance\n"
-        "print(guidance.problem(of_suite=True))"
+        "from fuzzfarm.harness.engines.choices import compatibility\n"
+        "print(compatibility.problem(of_suite=True))"
     )
     done = subprocess.run(
         [sys.executable, "-c", program],

@@ -97,6 +97,8 @@ class Bug:
             return " ".join(line.strip() for line in self.program[1:-1] or self.program)
         if self.dialog:
             return " → ".join(preview(message.data) for message in self.dialog[:3])
+        if self.notes:  # the input only stands for what the subject received
+            return self.notes[0]
         return preview(input_sequences.split(self.crash.data)[-1])
 
     @property

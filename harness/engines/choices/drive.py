@@ -6,7 +6,7 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices import guidance, string_hooks
+from fuzzfarm.harness.engines.choices import compatibility, guidance, string_hooks
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol.channel import Channel
@@ -41,7 +41,7 @@ class _Guided:
 
 
 def _make(spec: Spec, channel: Channel, loaded: Loaded) -> lifecycle.Engine:
-    reason = guidance.problem(of_suite=loaded.suite is not None)
+    reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
     if not reason:
         return _Guided(spec, channel, loaded)

@@ -1,13 +1,10 @@
-"""Decides whether the installed Hypothesis can be guided, and reports when it cannot.
+"""Recognizes errors from changed private names of Hypothesis, and ends guidance after one.
 
 This module imports no private name of Hypothesis, so it works with every release.
 """
 
 from __future__ import annotations
 
-import contextlib
-import functools
-import importlib
 import os
 import pathlib
 import re
@@ -33,7 +30,8 @@ _READING_CHOICES: Final = (f"{_PACKAGE}.trees", f"{_PACKAGE}.values")
 _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImplementedError)
 _OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
 _OWN: Final = re.compile(
-    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*|\.targets(\.\w+)?)?"
+    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*"
+    r"|\.targets(\.\w+|\.(toolkit|support|discovery)\.\w+)?)?"
 )
 """A pattern for the farm's own modules. It does not match the modules inside a target's package."""
 _MAX_CAUSE: Final = 120
@@ -49,29 +47,6 @@ def version() -> str:
 def is_old() -> bool:
     """Return whether the installed Hypothesis is older than `OLDEST`."""
     return tuple(map(int, re.findall(r"\d+", version())[:2])) < OLDEST
-
-
-def import_engine() -> None:
-    """Import the modules that `problem` needs, so that pytest does not rewrite them later."""
-    with contextlib.suppress(Exception):  # `problem` reports it
-        importlib.import_module(f"{_PACKAGE}.{'unguided.calls' if is_old() else 'self_test'}")
-
-
-@functools.cache
-def problem(*, of_suite: bool) -> str:
-    """Return why the engine cannot guide this Hypothesis, and the fix; empty if it can."""
-    if is_old():
-        return f"fuzzfarm guides only Hypothesis {OLDEST[0]}.{OLDEST[1]} or newer; upgrade it"
-    try:
-        from fuzzfarm.harness.engines.choices import self_test
-
-        self_test.run(of_suite=of_suite)
-    except KeyboardInterrupt:
-        raise
-    except BaseException as error:  # Hypothesis's control exceptions are not of type Exception
-        traceback.print_exc()  # for the worker's log
-        return reason_of(error.__cause__ or error)
-    return ""
 
 
 def reason_of(error: BaseException) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, cast
 
-from fuzzfarm.harness.engines.choices import guidance
+from fuzzfarm.harness.engines.choices import compatibility
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import import_hook
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest, Tells
@@ -19,7 +19,7 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the Hypothesis test of a `Property` or `Machine`."""
     check = cast("Property | Machine", loaded.check)
     case: Tells
-    if guidance.problem(of_suite=False):
+    if compatibility.problem(of_suite=False):
         from fuzzfarm.harness.engines.choices.unguided.worker import OfCheck
 
         case = OfCheck(check, loaded.adapter, request.where)
@@ -33,14 +33,14 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
 def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Collect a suite, and instrument the modules that it imports from its project."""
     suite: TestSuite = loaded.adapter
-    guidance.import_engine()
+    compatibility.import_engine()
 
     def ready() -> None:
         ownership.current = ownership.Project(str(suite.root), suite.installed())
         if request.on_project is not None:
             request.on_project(suite)
         # Hypothesis warns about test cases that run before its pytest plugin is loaded.
-        if guidance.problem(of_suite=True):
+        if compatibility.problem(of_suite=True):
             from fuzzfarm.harness.engines.choices.unguided.calls import PublicInterceptor
 
             suite.intercept_with(PublicInterceptor(suite.patches))
@@ -52,7 +52,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     suite.configure(ready)
     suite.collect()
     case: Tells
-    if guidance.problem(of_suite=True):
+    if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
 
         case = unguided_cases.OfSuite(suite)
