@@ -41,7 +41,9 @@ def acquire(descriptor: int, timeout_s: float, *, shared: bool = False, what: st
         if waited_s >= timeout_s or (signals.received() and waited_s >= INTERRUPTED_S):
             return False
         if what and waited_s >= QUIET_S:
-            line = f"waiting up to {timeout_s:.0f} s for {what}: {holder(descriptor)} has the lock"
+            line = (
+                f"waiting up to {timeout_s:.0f} s for {what}: {holder(descriptor)} holds the lock"
+            )
             with contextlib.suppress(OSError):  # a closed stderr is no reason to give up the lock
                 print(line, file=sys.stderr, flush=True)
             what = ""

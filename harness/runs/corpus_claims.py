@@ -137,7 +137,7 @@ class Claims:
             if not is_locked and not self._is_blocked:
                 self._is_blocked = True
                 self.notices.append(
-                    f"{locks.holder(descriptor)} has the lock of {self._folder}; this run keeps "
+                    f"{locks.holder(descriptor)} holds the lock on {self._folder}; this run keeps "
                     "its new inputs, and removes none while the lock is held"
                 )
             yield is_locked

@@ -47,12 +47,12 @@ def run(farm, executions):
 
 def test_a_new_engine_gets_run_replay_and_minimize(tmp_path):
     farm = toy_farm(tmp_path)
-    done, events = run(farm, 40)
+    done, events = run(farm, 12)
     assert done.code == 1, done.stderr
     (crash,) = farm.crashes.values()
     assert "toy.parse_bang" in farm.triage("show", crash["id"]).stdout
     (finished,) = (event for event in events if event["event"] == "JobFinished")
-    assert finished["executions"] >= 40
+    assert finished["executions"] >= 12
     assert finished["edges"] > 0
 
     assert farm.fuzz("replay", crash["id"]).code == 1

@@ -86,7 +86,7 @@ def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
         runs.append((done.stdout, _seen(farm)))
     assert runs[0] == runs[1]
     stdout, seen = runs[0]
-    assert "noted: runs: it uses examples/noted/subject.py, which changed" in stdout
+    assert "noted: running, because it uses examples/noted/subject.py, which changed" in stdout
     assert "other: not fuzzed, because it does not use the changed file" in stdout
     assert seen.count(b"\n") >= 3000
     assert stored.hex().encode() in seen.splitlines()

@@ -89,7 +89,7 @@ def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"forgetful": FORGETFUL}))
     done = farm.fuzz("run", "forgetful", "--executions", "20000")
     assert (done.code, "new, confirmed (reproduced 1/1)" in done.stdout) == (1, True), done.stdout
-    assert "behind, in the same process:" in done.stdout
+    assert "after these inputs, in the same process:" in done.stdout
     (crash,) = json.loads(farm.triage("list", "--json").stdout)["crashes"]
     kept = (farm.home / "crashes" / crash["crash"] / "input").read_bytes()
     first, last = input_sequences.split(kept)

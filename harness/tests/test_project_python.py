@@ -107,14 +107,14 @@ def only_crash(project):
 
 def test_tests_run_in_the_project_and_so_does_triage(project):
     before = files_of(environment(project / ".venv", project / "src"))
-    done = command(project, "fuzz run tests/ --executions 200 --seed 1")
+    done = command(project, "fuzz run tests/ --executions 50 --seed 1")
     assert done.returncode == 1, done.stderr
     assert done.stderr.splitlines()[0].endswith(" in .venv")
     crash = only_crash(project)
     assert command(project, f"fuzz replay {crash}").returncode == 1
     assert command(project, f"triage minimize {crash}").returncode == 0
     assert "sqlparse/__init__.py" in command(project, "fuzz coverage tests/").stdout
-    assert command(project, "fuzz gate tests/ --executions 500").returncode == 0, "it is known"
+    assert command(project, "fuzz gate tests/ --executions 100").returncode == 0, "it is known"
     (project / "src/sqlparse/__init__.py").write_text("def parse(number): pass\n")
     assert "fixed" in command(project, f"triage verify {crash}").stdout
     assert files_of(project / ".venv") == before

@@ -50,10 +50,11 @@ def test_every_option_is_a_field_or_chooses_the_output() -> None:
 
 def test_the_command_line_of_a_request_means_the_same() -> None:
     with command.make_context("run", shlex.split(FULL.command_line())[2:]) as context:
-        parsed = {name: context.params[name] for name in FIELDS}
+        parsed = {name: context.params[name] for name in FIELDS - {"python"}}  # taken before click
     assert parsed.pop("fail_on") == "nothing"
     assert RunRequest(**parsed, fail_on=()) == FULL
     assert RunRequest(selections=["resp"]).command_line() == "fuzz run resp"
+    assert RunRequest(python="env").command_line() == "fuzz run --python env"
 
 
 @pytest.mark.parametrize(

@@ -49,7 +49,7 @@ def test_damaged_crashes_are_told_though_they_do_not_come_again(farm):
         (folder / "crash.json").write_text(text)
     [line] = [line for line in farm.fuzz(*BRIEF).stderr.splitlines() if "cannot be read" in line]
     assert "crash-000000000000" in line
-    assert line.endswith("names 2 more")
+    assert line.endswith("shows 2 more")
 
 
 def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
@@ -75,4 +75,4 @@ def test_a_giant_file_is_no_input(farm, tmp_path):
     with (tmp_path / "giant").open("wb") as file:
         file.truncate(1 << 30)
     done = farm.fuzz("replay", str(tmp_path / "giant"), "resp:parse")
-    assert (done.code, "at most 64 MiB" in done.line) == (2, True)
+    assert (done.code, "the limit for an input is 64 MiB" in done.line) == (2, True)

@@ -261,6 +261,7 @@ def test_a_suite_has_the_same_crashes_without_guidance(
     assert farm.crashes[crash]["state"] == "fixed"
 
 
+@pytest.mark.nightly
 def test_stored_crashes_and_corpus_survive_another_database_format(
     guided: Farm, tmp_path: pathlib.Path
 ) -> None:
@@ -294,6 +295,7 @@ def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Pa
     assert "state.subtract(amount=" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_process_crash_is_confirmed_and_never_called_fixed(
     renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

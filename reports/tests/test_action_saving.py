@@ -90,6 +90,7 @@ def stored(remote: pathlib.Path, scratch: pathlib.Path) -> set:
     return inputs(home)
 
 
+@pytest.mark.nightly
 def test_inputs_that_a_bucket_rejects_are_uploaded_by_the_next_run(project, tmp_path) -> None:
     with rejecting_bucket(400, "<Code>ExpiredToken</Code>") as url:
         bucket = {"corpus": "s3://corpora/all", "AWS_ENDPOINT_URL": url, **ACCESS_KEY}

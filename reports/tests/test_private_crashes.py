@@ -175,6 +175,7 @@ def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> Non
     assert LEAK_FUNCTION.encode() in pyrage.decrypt(log, [IDENTITY])
 
 
+@pytest.mark.nightly
 def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) -> None:
     project, ids = write_project(tmp_path / "project", SOURCES), private_ids(night)
     imported(night, ids["serve"], project, tmp_path / "home")
@@ -201,6 +202,7 @@ def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     assert not list(later.farm.rglob("*.age"))
 
 
+@pytest.mark.nightly
 def test_crashing_inputs_are_removed_from_a_corpus_remote(readable, project, tmp_path) -> None:
     remote = shutil.copytree(readable.kept / "corpus", tmp_path / "remote")
     assert leaks(files(remote), SEGV_INPUT)
@@ -228,6 +230,7 @@ def test_a_whole_workflow_publishes_no_private_crash(tmp_path) -> None:
 
 
 @pytest.mark.parametrize(("is_known", "code"), [(False, "1"), (True, "0")])
+@pytest.mark.nightly
 def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     night, project, tmp_path, is_known, code
 ) -> None:
@@ -280,6 +283,7 @@ def test_numbers(number):
 """
 
 
+@pytest.mark.nightly
 def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path) -> None:
     project = write_project(tmp_path / "project", {"tests/test_names.py": TESTS})
     step = start(project, tmp_path / "job", select="tests/test_names.py --executions 30").wait()

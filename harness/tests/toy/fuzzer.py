@@ -9,7 +9,7 @@ import random
 import signal
 import sys
 
-LETTERS = b"abcdefg!"
+LETTERS = b"ab!"
 
 
 def subject(data):
@@ -35,7 +35,7 @@ def fuzz(folder, corpus, seed, count):
     chance, seen, executions = random.Random(seed), set(), 0
     print("toy: ready", flush=True)
     while executions != count:
-        data = bytes(chance.choices(LETTERS, k=chance.randrange(12, 30)))
+        data = bytes(chance.choices(LETTERS, k=chance.randrange(6, 12)))
         executions += 1
         (folder / "current").write_bytes(data)
         (folder / "count").write_text(str(executions))

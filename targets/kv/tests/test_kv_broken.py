@@ -93,6 +93,9 @@ def test_a_deadly_input_is_reported_and_ends_the_job(attach, name: str) -> None:
     if name in ("wire", "stress"):
         with pytest.raises((Violation, ConnectionError)):  # a client may still be sending
             CHECKS[name](pair)
+    if name == "concurrent":  # the dying server may still answer the clean-up after the input
+        with pytest.raises((Violation, ConnectionError, ServerGoneError)):
+            CHECKS[name](pair)
     with pytest.raises(ServerGoneError, match=r"start it again.*last input.*(GET|storm)"):
         CHECKS[name](pair)
 

@@ -90,7 +90,7 @@ def test_wasmtime_differs_by_its_boxes_only() -> None:
         try:
             embedding.check(generator.embedded(drawing.from_random(rng)), engine)
         except Violation as violation:
-            found.add(str(violation).partition(":")[2].partition(" returns a wrapper")[0].strip())
+            found.add(str(violation).partition(":")[2].partition(" returns its own")[0].strip())
     assert found == {"get of a global", "element of a table"}
 
 
