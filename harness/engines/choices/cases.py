@@ -130,7 +130,7 @@ class Case:
         except self._skips as skip:
             self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
             return Status.INVALID
-        except Exception as error:
+        except Exception as error:  # only a changed Hypothesis is handled; the rest is raised
             if guidance.is_mismatch(error):
                 guidance.give_up(error)
             raise

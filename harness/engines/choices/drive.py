@@ -34,7 +34,7 @@ class _Guided:
         """Fuzz until the worker is stopped."""
         try:
             self._engine.fuzz()
-        except Exception as error:
+        except Exception as error:  # only a changed Hypothesis is handled; the rest is raised
             if guidance.involves_hypothesis(error):
                 guidance.give_up(error)
             raise

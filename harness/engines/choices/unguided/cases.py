@@ -236,7 +236,7 @@ def replay(call: GivenCall, body: Body, value: bytes, emit: Emit | None = None) 
         once.run(0, phases=[Phase.reuse], database=Database(saved.append, [value]))
     except skips():
         return bool(once.count)
-    except Exception as error:
+    except Exception as error:  # Hypothesis may reject a stored case with any exception
         if saved:  # a strategy has failed, outside the test's body
             raise
         raise MissingError(

@@ -246,7 +246,7 @@ class _Round:
             if not self._position.position:  # filters rejected each test case before the body ran
                 self._search.executions += self._position.max_examples
                 self._process.record(self._search.name, self._position.max_examples)
-        except Exception as error:
+        except Exception as error:  # a test may fail with any exception
             if self._saved is None or (
                 self._search.name and isinstance(error, HypothesisException)
             ):
