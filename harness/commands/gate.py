@@ -159,7 +159,7 @@ def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> 
 def _is_own(job: Job) -> bool:
     """Return whether a job that was selected by default tests the project's own code."""
     is_test = job.engine.capabilities.tests_project
-    return job.is_reference or is_test or not job.selected.found.built_in
+    return job.is_reference or is_test or job.selected.is_users
 
 
 def _unaffected(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:

@@ -84,7 +84,10 @@ def subject_digest(selected: Selected) -> str:
 
     subject = selected.subject
     modules = subject.instrument or (subject.adapter.partition(":")[0],)
-    return source_digest.digest(subject.package, modules, tuple(selected.found.sys_path))
+    if subject.described is None:
+        return source_digest.digest(subject.package, modules, tuple(selected.found.sys_path))
+    code = source_digest.digest(subject.package, modules, subject.described.folders)
+    return code + source_digest.of_files([*map(pathlib.Path, subject.described.files)])
 
 
 def project_digest(_selected: Selected) -> str:

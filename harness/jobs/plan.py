@@ -12,6 +12,7 @@ from fuzzfarm.harness.engines.registry import engine_named, engine_of, require_u
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
@@ -63,7 +64,9 @@ class Job:
         """The name that goes into crash IDs: the subject's distribution, or else its own name."""
         if self.engine.capabilities.tests_project:  # the path of the tests must not affect IDs
             return spelled(self.selected.subject_name).name
-        return self.selected.subject.package or self.selected.subject_name
+        subject = self.selected.subject
+        project = subject.described.project if subject.described else self.selected.subject_name
+        return subject.package or project
 
     @property
     def subject_version(self) -> str | None:
@@ -108,6 +111,7 @@ class Job:
             waits_for_server=forking.waits_for_server,
             memory_limit=engine.capabilities.memory_limit,
             tests_project=engine.capabilities.tests_project,
+            described=subjects.to_json(self.selected.subject),
         )
 
     def sandbox(self) -> str:
@@ -135,6 +139,11 @@ class Job:
     @property
     def seeds(self) -> pathlib.Path:
         """The folder of the seeds that come with the target. It may not exist."""
+        if self.inputs.collect is not None and self.home is not None:
+            from fuzzfarm.harness.jobs import collected_seeds
+
+            root = self.home / "seeds" / self.selected.found.name / self.corpus
+            return collected_seeds.folder_of(self.inputs.collect, self.selected.subject, root)
         return self.selected.found.corpus / self.inputs.seeds
 
 
@@ -164,7 +173,7 @@ def make_jobs(
     ]
     for job in single[:1]:
         job.sandbox()  # a mistake in the settings is reported before anything starts
-    for path in dict.fromkeys(job.dictionary for job in single if not job.selected.found.built_in):
+    for path in dict.fromkeys(job.dictionary for job in single if job.selected.is_users):
         if path is not None:
             dictionaries.read(path)  # report a syntax error once, not in each worker
     lanes = max(1, parallel // max(len(single), 1))

@@ -13,9 +13,9 @@ from typing import Any
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import open_target
-from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.discovery.selection import Selected, resolved
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.toolkit.kinds import for_check, spelled
+from fuzzfarm.targets.toolkit.kinds import spelled
 
 
 def to_json(job: Job) -> str:
@@ -74,6 +74,4 @@ def _selected(record: dict[str, Any]) -> Selected:
     name = spelled(spelling).name
     if check_name not in found.target.checks or name not in found.target.subjects:
         raise FarmError(f"{found.name}:{check_name}@{name} does not exist: plan the job again")
-    check = found.target.checks[check_name]
-    subject = for_check(found.target.subject(spelling), name, check)
-    return Selected(found, check_name, check, spelling, subject, record["version"], record["named"])
+    return resolved(found, check_name, spelling, record["version"], record["named"])

@@ -100,6 +100,9 @@ class Spec:
     waits_for_server: bool = False
     """Whether an execution may sleep for its whole time limit without being a hang."""
 
+    described: str = ""
+    """The subject as JSON if the supervisor has described it (see `Subject.describe`)."""
+
     def write(self, path: pathlib.Path) -> None:
         """Write this specification to `path` as JSON."""
         path.write_text(json.dumps(dataclasses.asdict(self)), encoding="utf-8")

@@ -18,7 +18,9 @@ from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import attached_servers
-from fuzzfarm.targets.discovery.patterns import is_path, names_in, with_fault
+from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
+from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.patterns import names_in, with_fault
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -84,10 +86,12 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     return Plan(home, jobs, options)
 
 
-def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str, ...]:
+def selected(
+    selections: tuple[str, ...], suites: tuple[str, ...], options: CodeOptions | None = None
+) -> tuple[str, ...]:
     """Return the given selections, or else all targets and tests of the project.
 
-    A test file becomes the selection of its suite.
+    Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
         selections = own_targets(discover())
@@ -98,10 +102,8 @@ def selected(selections: tuple[str, ...], suites: tuple[str, ...]) -> tuple[str,
             "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), or create a target "
             "with fuzz new NAME"
         )
-    return tuple(
-        f"pytest:tests@suite://{text}" if text in suites or is_path(text) else text
-        for text in (*selections, *suites)
-    )
+    named = (one for text in selections for one in selections_of(text, options))
+    return (*named, *map(suite_of, suites))
 
 
 def seed_of(given: int | str | None) -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import importlib
 import os
 import random
 import sys
@@ -14,6 +13,7 @@ from fuzzfarm.harness.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import forks, limits, uncaught_errors
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -22,7 +22,6 @@ from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
     Subject,
-    Target,
     spelled,
 )
 from fuzzfarm.targets.toolkit.references import load
@@ -107,10 +106,10 @@ def load_job(
     store = code_cache.folder()
     if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
         os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / "hypothesis"))
-    package = importlib.import_module(spec.package)
-    target: Target = package.TARGET
     chosen = spelled(spec.subject)
-    check, subject = target.checks[spec.check], target.subject(spec.subject)
+    check, subject = check_and_subject(spec)
+    if subject.described is not None:
+        sys.path[:0] = [path for path in subject.described.folders if path not in sys.path]
     faults.plant(chosen.fault)
     if instrumented:
         import_hook.install(subject.instrument, rewrite, hooks)
@@ -129,8 +128,9 @@ def load_job(
 def _adapter(subject: Subject, argument: str, where: str) -> Any:
     """Call the subject's adapter and return its result. Raise FarmError if it fails."""
     make = cast("Callable[..., Any]", load(subject.adapter, where))
+    given = argument if subject.described is None else subject.described.settings
     try:
-        adapter = awaiting.made(make(argument) if subject.argument else make())
+        adapter = awaiting.made(make(given) if subject.argument else make())
     except FarmError:
         raise
     except ModuleNotFoundError as error:

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import faulthandler
 import functools
-import importlib
 import json
 import mmap
 import os
@@ -39,6 +38,7 @@ from fuzzfarm.harness.protocol.batches import (
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Other, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits, startup, uncaught_errors
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
@@ -73,9 +73,8 @@ class Warden:
     def __init__(self, loaded: Loaded | None, spec: Spec, channel: Channel, orders: int) -> None:
         self._loaded, self._spec, self._channel = loaded, spec, channel
         self._orders = orders
-        target = importlib.import_module(spec.package).TARGET
-        self._own = target.subject(spec.subject).instrument
-        check = target.checks[spec.check]
+        check, subject = check_and_subject(spec)
+        self._own = subject.instrument
         self._memory_mib = check.memory_mib
         # A client sleeps until its server answers, and while the server is restarted.
         waits = spec.waits_for_server

@@ -18,6 +18,8 @@ from fuzzfarm.targets.toolkit.kinds import Spelled, spelled
 
 FORM = "write target[:check][@subject[==version]], e.g. resp, 'resp:*', resp:parse@redis-py==5.0.0"
 _PART = re.compile(r"[A-Za-z0-9_.*?\[\]!-]+")
+_PINNED_CODE = re.compile(r"((?:file|name)://.+)==([\w.!+-]+)")
+"""A harness or a function with a version. Other arguments may contain `==` for other reasons."""
 _GLOB = re.compile(r"[*?\[]")
 
 
@@ -52,8 +54,11 @@ def parse(text: str) -> Pattern:
     if not at:
         return Pattern(text, target, check or None)
     if "://" in right:
-        made = spelled(right)
-        return Pattern(text, target, check or None, made.name, argument=_argument(text, made))
+        pinned_code = _PINNED_CODE.fullmatch(right)
+        made = spelled(pinned_code[1] if pinned_code else right)
+        release = _version(text, pinned_code[2]) if pinned_code else None
+        argument = _argument(text, made)
+        return Pattern(text, target, check or None, made.name, release, argument=argument)
     subject, pin, version = right.partition("==")
     subject, plus, fault = subject.partition("+")
     if plus and (pin or _PART.fullmatch(fault) is None):

@@ -10,9 +10,7 @@ from typing import Final
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-
-ROOTS: Final = ("pyproject.toml", "setup.py", "setup.cfg", ".git")
-"""The files and folders that mark the root of a project."""
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS
 
 MOST_BYTES: Final = 1 << 20
 """The size above which a file is assumed to hold data rather than tests."""
@@ -33,7 +31,7 @@ def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
     here = (start or pathlib.Path.cwd()).resolve()
     project = find_project(here)
     if project is None:
-        is_one = any((here / name).exists() for name in ROOTS)
+        is_one = any((here / name).exists() for name in ROOT_MARKERS)
         return tuple(sorted(_named(here, file) for file in _tests(here))) if is_one else ()
     file, table = project
     named = table.get("tests")

@@ -12,7 +12,7 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, spelled
+from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, for_subject, spelled
 
 _LISTED = 8
 """The maximum number of names that an error message lists when it has no close match."""
@@ -30,6 +30,11 @@ class Selected:
     subject: Subject
     version: str | None = None
     named: bool = False
+
+    @property
+    def is_users(self) -> bool:
+        """Whether the user wrote the target, or named the code that a built-in target runs."""
+        return not self.found.built_in or self.subject.described is not None
 
     @property
     def name(self) -> str:
@@ -203,17 +208,20 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
         not is_glob(pattern.target) and pattern.subject is not None and not is_glob(pattern.subject)
     )
     return [
-        Selected(
-            found,
-            check_name,
-            check,
-            _spelling(pattern, name),
-            for_check(found.target.subject(_spelling(pattern, name)), name, check),
-            pattern.version,
-            named,
-        )
+        resolved(found, check_name, _spelling(pattern, name), pattern.version, named)
         for name in names
     ]
+
+
+def resolved(
+    found: Found, check_name: str, spelling: str, version: str | None, named: bool
+) -> Selected:
+    """Return a target's check on a subject, each adapted to the other."""
+    check = found.target.checks[check_name]
+    subject = for_check(found.target.subject(spelling), spelled(spelling).name, check)
+    return Selected(
+        found, check_name, for_subject(check, subject), spelling, subject, version, named
+    )
 
 
 def _is_meant(pattern: Pattern, found: Found, name: str) -> bool:
@@ -280,7 +288,7 @@ def _has_versions(pattern: Pattern, found: Found, subject_name: str) -> bool:
 
     Raise FarmError if it does not and it was selected without a glob.
     """
-    if found.target.subjects[subject_name].package is not None:
+    if found.target.subject(_spelling(pattern, subject_name)).package is not None:
         return True
     if pattern.subject is not None and is_glob(pattern.subject):
         return False

@@ -11,9 +11,10 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
 Reference = str
@@ -37,6 +38,11 @@ class Inputs:
     grammar: Reference | None = None
     """A reference to a `Grammar`, which supplies the defaults for `mutate`, `strategy` and
     `tokens`.
+    """
+    collect: Reference | None = None
+    """A reference to a function `collect(subject)` that yields seeds as bytes, in place of `seeds`.
+
+    It runs in the supervisor, so it must not import the code under test.
     """
 
     def parts(self) -> Inputs:
@@ -69,6 +75,25 @@ def faults_of(**checks: Mapping[str, str]) -> dict[str, Fault]:
     return {name: Fault(text, (check,)) for check in checks for name, text in checks[check].items()}
 
 
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Described:
+    """The facts about code that the user named by a path or by a function's name."""
+
+    project: str
+    """The name that goes into crash IDs if the code belongs to no distribution.
+
+    It must not depend on where the code is checked out, or on the options of the run.
+    """
+    settings: Mapping[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """JSON data, which the adapter receives instead of the argument. Its paths are absolute."""
+    limits: Mapping[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """New values for fields of the check, such as `max_size_bytes`."""
+    folders: tuple[str, ...] = ()
+    """The folders, in addition to `sys.path`, from which the code is imported."""
+    files: tuple[str, ...] = ()
+    """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Subject:
     """An implementation under test, and the adapter that creates it.
@@ -92,7 +117,7 @@ class Subject:
     """The requirements for running the subject, such as `"redis>=5"` or
     `"program:redis-server"`."""
     pins: Mapping[str, tuple[str, ...]] = dataclasses.field(
-        default_factory=lambda: MappingProxyType({})
+        default_factory=lambda: MappingProxyType({}), hash=False
     )
     """The extra requirements that old releases of `package` need, by version range."""
     inputs: Inputs | None = None
@@ -109,6 +134,14 @@ class Subject:
 
     If this is not empty, a run needs the user's consent.
     """
+    describe: Reference | None = None
+    """A reference to a function that takes the argument and returns the complete `Subject`.
+
+    It is for subjects that are the user's own code, such as a harness file. It runs in the
+    supervisor, which passes the result to its workers.
+    """
+    described: Described | None = None
+    """The facts that `describe` has found about the user's code."""
 
 
 class Running:
@@ -319,7 +352,8 @@ class _HypothesisCheck(Check):
 
     def inputs(self, subject: Subject) -> Inputs:
         """Return a description of inputs whose pieces are single choices."""
-        del subject
+        if subject.described is not None and subject.inputs is not None:
+            return dataclasses.replace(subject.inputs, tokens=self._pieces, dictionary=None)
         return Inputs("", tokens=self._pieces, seeds=self.seeds, dictionary=None)
 
 
@@ -394,6 +428,12 @@ def for_check(subject: Subject, name: str, check: Check) -> Subject:
     return dataclasses.replace(subject, requires=(*subject.requires, *more)) if more else subject
 
 
+def for_subject(check: Check, subject: Subject) -> Check:
+    """Return the check with the limits that the subject's own code asks for."""
+    limits = subject.described.limits if subject.described else None
+    return dataclasses.replace(check, **limits) if limits else check
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Target:
     """A set of subjects (implementations under test) and the checks that run against them.
@@ -425,6 +465,9 @@ class Target:
         """
         made = spelled(spelling)
         found = self.subjects[made.name]
+        if found.describe is not None and made.argument:
+            described: Subject = load(found.describe)(made.argument)
+            return described
         if found.argument != OBJECT or not made.argument or found.instrument:
             return found
         package = made.argument.partition(":")[0].partition(".")[0]

@@ -1,0 +1,35 @@
+"""Writes the seeds that a subject collects from archives or from source code into a folder."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import pathlib
+import shutil
+import tempfile
+
+from fuzzfarm.targets.toolkit.kinds import Reference, Subject
+from fuzzfarm.targets.toolkit.references import load
+
+
+@functools.cache
+def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathlib.Path:
+    """Return a folder below `root` with one file for each seed.
+
+    The folder is named after its content and never changes, so parallel runs can share it.
+    """
+    seeds = {hashlib.sha256(data).hexdigest(): data for data in load(collect)(subject)}
+    folder = root / hashlib.sha256("".join(sorted(seeds)).encode()).hexdigest()[:16]
+    if folder.is_dir():
+        return folder
+    root.mkdir(parents=True, exist_ok=True)
+    draft = pathlib.Path(tempfile.mkdtemp(prefix=".new-", dir=root))
+    try:
+        for name, data in seeds.items():
+            (draft / name).write_bytes(data)
+        draft.rename(folder)
+    except OSError:
+        shutil.rmtree(draft, ignore_errors=True)
+        if not folder.is_dir():  # otherwise another run has written the same seeds
+            raise
+    return folder

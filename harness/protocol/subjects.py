@@ -1,0 +1,40 @@
+"""Passes a subject that the supervisor has described to a child process.
+
+The child runs in another folder and maybe in another environment, so it cannot describe it again.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import importlib
+import json
+from typing import Any
+
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.toolkit.kinds import Check, Described, Inputs, Subject, Target, for_subject
+
+
+def to_json(subject: Subject) -> str:
+    """Return the value of `Spec.described`, which is empty for an ordinary subject."""
+    if subject.described is None:
+        return ""
+    return json.dumps(dataclasses.asdict(dataclasses.replace(subject, pins={})))
+
+
+def check_and_subject(spec: Spec) -> tuple[Check, Subject]:
+    """Import the target of a specification, and return the check and the subject."""
+    target: Target = importlib.import_module(spec.package).TARGET
+    subject = _from_json(spec.described) if spec.described else target.subject(spec.subject)
+    return for_subject(target.checks[spec.check], subject), subject
+
+
+def _from_json(text: str) -> Subject:
+    fields = _with_tuples(json.loads(text))
+    described = _with_tuples(fields["described"])
+    described["limits"] = _with_tuples(described["limits"])
+    inputs = fields["inputs"] and Inputs(**fields["inputs"])
+    return Subject(**fields | {"inputs": inputs, "described": Described(**described)})
+
+
+def _with_tuples(record: dict[str, Any]) -> dict[str, Any]:
+    return {name: tuple(it) if isinstance(it, list) else it for name, it in record.items()}

@@ -1,0 +1,20 @@
+"""Your own atheris harnesses, unchanged: `fuzz run fuzz/fuzz_parse.py`."""
+
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+
+TARGET = Target(
+    subjects={
+        "file": Subject(
+            adapter="fuzzfarm.targets.pyharness.capture:load",
+            summary="a Python file that calls atheris.Setup and atheris.Fuzz",
+            argument="PATH",
+            describe="fuzzfarm.targets.pyharness.describing:describe",
+        ),
+    },
+    checks={
+        "atheris": Fuzz(
+            "fuzzfarm.targets.pyharness.capture:check",
+            "the harness's callback raises no exception",
+        ),
+    },
+)

@@ -1,0 +1,74 @@
+"""Locates code that the user names by a path or a module, without importing it."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import os
+import pathlib
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+from urllib.parse import parse_qs, quote, urlencode
+
+ROOT_MARKERS: Final = ("pyproject.toml", "setup.py", "setup.cfg", ".git")
+"""The files and folders that mark the root of a project."""
+
+
+def project_root() -> pathlib.Path:
+    """Return the nearest folder around the working directory that is a project, or else that
+    directory itself.
+    """
+    here = pathlib.Path.cwd()
+    marked = (it for it in (here, *here.parents) if any((it / m).exists() for m in ROOT_MARKERS))
+    return next(marked, here)
+
+
+def portable(path: pathlib.Path) -> str:
+    """Return a path relative to the project's root, or an absolute one if it lies outside.
+
+    A stored crash then replays from any folder of any clone.
+    """
+    absolute, root = pathlib.Path(os.path.abspath(path)), project_root()  # noqa: PTH100 - keeps links
+    return str(absolute.relative_to(root) if absolute.is_relative_to(root) else absolute)
+
+
+def located(text: str) -> pathlib.Path:
+    """Return the absolute path for a result of `portable`."""
+    return project_root() / text
+
+
+def with_options(name: str, options: Mapping[str, Sequence[str]]) -> str:
+    """Return the argument of a subject, `NAME?KEY=VALUE&...`. Equal options give equal text."""
+    pairs = [(key, value) for key in sorted(options) for value in options[key]]
+    query = urlencode(pairs, safe=":/,", quote_via=quote)
+    return name.replace("%", "%25").replace("?", "%3F") + (f"?{query}" if query else "")
+
+
+def split_options(argument: str) -> tuple[str, dict[str, list[str]]]:
+    """Return the name and the options in a result of `with_options`."""
+    name, _, query = argument.partition("?")
+    return name.replace("%3F", "?").replace("%25", "%"), parse_qs(query, keep_blank_values=True)
+
+
+def corpus_name(readable: str, identity: str) -> str:
+    """Return a folder name that shows `readable` and differs for each `identity`."""
+    shown = re.sub(r"[^a-z0-9_]+", "_", readable.lower()).strip("_")[-40:]
+    return f"{shown}-{hashlib.sha256(os.fsencode(identity)).hexdigest()[:6]}"
+
+
+@functools.cache
+def distribution_of(module: str) -> str | None:
+    """Return the name of the installed distribution that provides a top-level module, if any."""
+    import importlib.metadata
+
+    def provides(found: importlib.metadata.Distribution) -> bool:
+        if module in (found.read_text("top_level.txt") or "").split():
+            return True
+        paths = (f"\n{module}/", f"\n{module}.")
+        return any(path in f"\n{found.read_text('RECORD')}" for path in paths)
+
+    # Reading every distribution takes long, so one with the module's name is tried first.
+    for found in importlib.metadata.distributions(name=module):
+        return str(found.name)
+    return next((str(it.name) for it in importlib.metadata.distributions() if provides(it)), None)
