@@ -1,6 +1,6 @@
 """Any Python function, by its name: `fuzz run mylib.dates:parse`."""
 
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
 TARGET = Target(
     subjects={
@@ -15,6 +15,11 @@ TARGET = Target(
         "call": Fuzz(
             "fuzzfarm.targets.pyfunction.calling:check",
             "the function returns or rejects its input on purpose",
+        ),
+        "typed": Property(
+            "fuzzfarm.targets.pyfunction.calling:strategy",
+            "fuzzfarm.targets.pyfunction.calling:check_typed",
+            "the function returns or rejects on purpose any arguments that fit its type hints",
         ),
     },
 )

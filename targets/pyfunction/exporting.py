@@ -1,0 +1,149 @@
+"""Writes what a check does with an input as plain Python, for a test that needs no fuzzfarm."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.targets.pyfunction.agreement import Agreement
+from fuzzfarm.targets.pyfunction.callee import Arguments
+from fuzzfarm.targets.pyfunction.calling import Prepared
+from fuzzfarm.targets.pyfunction.contents import Content
+from fuzzfarm.targets.pyfunction.function import Function
+from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
+from fuzzfarm.targets.pyfunction.scaling import HARMFUL_S
+from fuzzfarm.targets.pyfunction.source_code import Code, Writer
+from fuzzfarm.targets.support.errors import FarmError
+
+_OUTCOME: Final = '''\
+REJECTED = "the input was rejected"
+
+
+def outcome(call):
+    """Return the result of a call, or REJECTED if it rejects its input on purpose."""
+    try:
+        return call()
+    except (Exception, SystemExit) as error:
+{rules}
+        raise'''
+_ALLOWED: Final = """\
+        if isinstance(error, ({classes},)):
+            return REJECTED"""
+_USUAL: Final = """\
+        packages = {packages!r}
+        if f"{{type(error).__module__}}.".startswith(packages):
+            return REJECTED
+        *_, (frame, _) = {walk}(error.__traceback__)
+        statement = {extract}(error.__traceback__)[-1].line or ""
+        is_own = f"{{frame.f_globals['__name__']}}.".startswith(packages)
+        if is_own and statement.startswith("raise ") and not isinstance(error, AssertionError):
+            return REJECTED"""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Script:
+    """The parts of a test. It fails like the check, and passes once the bug is fixed."""
+
+    imports: tuple[str, ...]
+    helpers: str
+    """The definitions that `body` needs, for the top level of a module."""
+    body: tuple[str, ...]
+    """The statements of the test, one on each line and not indented."""
+
+    def text(self) -> str:
+        """Return a program that runs the statements."""
+        return "\n\n\n".join(("\n".join(self.imports), self.helpers, "\n".join(self.body))) + "\n"
+
+
+def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepared) -> Script:
+    """Return the script for a stored input, without calling the function on that input.
+
+    `run` and `subject` are the loaded check and the adapter's result, so this needs a worker. Raise
+    FarmError if the input encodes no call.
+    """
+    calls: list[tuple[Arguments, bool]] = []
+    subject.intercept = lambda arguments, is_timed: calls.append((arguments, is_timed))
+    try:
+        run(data, subject)
+    finally:
+        subject.intercept = None
+    if not calls:
+        raise FarmError(f"the input encodes no arguments for {subject.function.callee.name}")
+    arguments, is_timed = calls[-1]
+    writer, function = Writer(), subject.function
+    call = writer.call(function.callee, arguments)
+    body = [f"result = outcome(lambda: {call})"]
+    packages = list(function.rejections.packages)
+    if is_timed:
+        clock = writer.name("time", "process_time")
+        body = [f"started = {clock}()", *body, f"assert {clock}() - started < {HARMFUL_S}"]
+    if subject.agreement is not None and not is_timed:
+        body += _agreement(writer, subject.agreement, arguments)
+        packages.append(subject.agreement.name.module.partition(".")[0])
+    if subject.round_trip is not None and not is_timed:
+        lines = _round_trip(writer, subject.round_trip, arguments, call)
+        body += ["if result is not REJECTED:", *(f"    {line}" for line in lines)]
+    helpers = _helpers(writer, function, packages)
+    return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
+
+
+def _helpers(writer: Writer, function: Function, packages: list[str]) -> str:
+    rejections = function.rejections
+    classes = [writer.value(kind) for kind in rejections.named_classes()]
+    rules = [_ALLOWED.format(classes=", ".join(classes))] if classes else []
+    if not rejections.is_exclusive:
+        prefixes = tuple(f"{name}." for name in dict.fromkeys(packages))
+        walk, extract = (writer.name("traceback", name) for name in ("walk_tb", "extract_tb"))
+        rules.append(_USUAL.format(packages=prefixes, walk=walk, extract=extract))
+    return _OUTCOME.format(rules="\n".join(rules))
+
+
+def _agreement(writer: Writer, agreement: Agreement, arguments: Arguments) -> list[str]:
+    given, counterpart = list(arguments.values()), agreement.counterpart
+    if counterpart is None:
+        answer = agreement.ask(given)
+        if answer.failure:
+            return []
+        expected = "result is REJECTED" if answer.rejection else f"repr(result) == {answer.text!r}"
+        return [f"assert {expected}  # as with {agreement.name}"]
+    theirs = counterpart.arguments(given)
+    if theirs is None:
+        return []
+    return [
+        f"expected = outcome(lambda: {writer.call(counterpart.function.callee, theirs)})",
+        "assert result == expected or repr(result) == repr(expected)",
+    ]
+
+
+def _round_trip(writer: Writer, trip: RoundTrip, arguments: Arguments, call: str) -> list[str]:
+    given = arguments[trip.subject]
+
+    def inverted(value: str) -> str:
+        text = writer.call(trip.inverse, trip.inverse_arguments(arguments, Code(value), Code("file")))
+        if trip.file is None:
+            return text
+        maker = writer.name("io", type(trip.new_file()).__name__)
+        return f"(lambda file: ({text}, file.getvalue())[1])({maker}())"
+
+    if trip.is_encoder:
+        original = writer.value(given.plain() if type(given) is Content else given)
+        return [
+            f"original, restored = {original}, {inverted('result')}",
+            "assert restored == original or repr(restored) == repr(original)",
+        ]
+    convert = (
+        "written.decode() if isinstance(written, bytes) else written"
+        if given.form.is_text
+        else "written.encode() if isinstance(written, str) else written"
+    )
+    content = Content(given.form, Code("data"))
+    return [
+        f"written = {inverted('result')}",
+        f"data = {convert}",
+        f"again = {writer.call(trip.function.callee, arguments | {trip.subject: content})}",
+        f"if result == {call}:",
+        "    assert again == result",
+        "else:  # equal inputs give unequal results, as with NaN",
+        f"    assert {inverted('again')} == written",
+    ]

@@ -1,0 +1,85 @@
+"""The mutator of the check `call`, which works together with libFuzzer's own mutations."""
+
+from __future__ import annotations
+
+import random
+from typing import Final
+
+from fuzzfarm.targets.pyfunction import any_text
+from fuzzfarm.targets.pyfunction.formats import FORMATS
+from fuzzfarm.targets.pyfunction.layout import FIELD
+from fuzzfarm.targets.pyfunction.scaling import Scaling
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.grammar import Grammar
+from fuzzfarm.targets.toolkit.references import load
+
+MEASUREMENTS: Final = 0.05
+"""The fraction of mutations that propose a measurement of time, if one is due."""
+FIELDS: Final = 0.15
+"""The fraction of mutations that change an argument other than the main one."""
+NUMBERS: Final = 0.1
+OF_FORMAT: Final = 0.8
+"""The fraction of the remaining mutations that use the grammar of `--format`."""
+
+
+class Mutator:
+    """The mutations for one function."""
+
+    def __init__(self, field_count: int, format_name: str, scaling: Scaling | None) -> None:
+        self._field_count = field_count
+        self._format = FORMATS.get(format_name)
+        self._grammar: Grammar | None = None
+        if self._format is not None:
+            self._grammar = load(f"fuzzfarm.targets.{self._format.grammar}")
+        self._scaling = scaling
+
+    def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
+        """Return a mutation of `data` of at most `max_size` bytes."""
+        main, *fields = data.split(FIELD, self._field_count)
+        if data and self._field_count and rng.random() < FIELDS:
+            index = rng.randrange(self._field_count)
+            fields += [b""] * (index + 1 - len(fields))
+            fields[index] = _other_field(fields[index], rng)
+        else:
+            main = self._other_main(main, max_size, rng)
+        while fields and not fields[-1]:
+            fields.pop()
+        return FIELD.join((main, *fields))[:max_size]
+
+    def _other_main(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
+        if self._scaling is not None and rng.random() < MEASUREMENTS:
+            if measurement := self._scaling.proposal(data, rng):
+                return measurement
+        if data and rng.random() < NUMBERS:
+            return any_text.with_other_number(drawing.from_random(rng), data)
+        if self._format and self._grammar and (not data or rng.random() < OF_FORMAT):
+            if self._format.mutates:
+                return self._format.plain(self._grammar.mutate(data, max_size, rng))
+            if not data or rng.random() < 0.5:
+                return self._format.plain(self._grammar.build(drawing.from_random(rng)))
+        return any_text.GRAMMAR.mutate(data, max_size, rng)
+
+
+def _other_field(field: bytes, rng: random.Random) -> bytes:
+    way = rng.randrange(6)
+    if way == 0:
+        return b""
+    if way < 3:
+        return bytes([rng.choice((0, 1, 2, 255, rng.randrange(256)))])
+    if way == 3:
+        return rng.randbytes(rng.choice((2, 4, 8, 32)))
+    return any_text.GRAMMAR.mutate(field, 64, rng)
+
+
+_mutator = Mutator(0, "", None)
+
+
+def use(mutator: Mutator) -> None:
+    """Make `mutate` use the mutator of the function that this process has loaded."""
+    global _mutator  # noqa: PLW0603 - the engine passes no subject to a mutator
+    _mutator = mutator
+
+
+def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
+    """Return a mutation of `data` of at most `max_size` bytes."""
+    return _mutator.mutate(data, max_size, rng)

@@ -1,0 +1,76 @@
+"""Checks that a function's time grows linearly with its input, in a small share of the run.
+
+An input with `REPEAT` markers describes one measurement: `HEAD|LEFT|MIDDLE|RIGHT|TAIL`, in which
+`LEFT` and `RIGHT` are repeated. Ordinary inputs are therefore quick to replay and to minimize.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import random
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.targets.pyfunction.layout import REPEAT
+from fuzzfarm.targets.toolkit import cpu_time, growth, resource
+from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+SHARE: Final = 0.1
+"""The fraction of CPU time that measurements may use."""
+CREDIT_S: Final = 0.2
+"""The extra CPU seconds for measurements, so that a short run makes some, too."""
+LONGEST_BYTES: Final = 256
+"""The size above which an input is not grown. Its parts also occur in shorter inputs."""
+LARGE_BYTES: Final = 1 << 18
+HARMFUL_S: Final = 0.5
+"""The CPU seconds that `LARGE_BYTES` must take for superlinear time to be worth a report."""
+SETTLED_S: Final = 0.004
+
+
+class Scaling:
+    """The time budget and the history of a worker's measurements."""
+
+    def __init__(self) -> None:
+        self._since_s: float | None = None
+        self._spent_s = 0.0
+        self._measured = collections.Counter[int]()
+
+    def proposal(self, data: bytes, rng: random.Random) -> bytes | None:
+        """Return an input that measures a part of `data`, or None if no measurement is due."""
+        if resource.steady or resource.every >= resource.NEVER:
+            return None
+        now_s = resource.worked_s()
+        self._since_s = self._since_s or now_s
+        is_due = self._spent_s <= CREDIT_S + SHARE * (now_s - self._since_s)
+        if not is_due or not 0 < len(data) <= LONGEST_BYTES:
+            return None
+        ways = growth.ways(data, count=growth.CANDIDATES)
+        rng.shuffle(ways)
+        way = min(ways, key=lambda it: self._measured[it.key()])
+        self._measured[way.key()] += 1
+        if rng.random() < 0.3:  # a mismatch after the repetition makes a pattern backtrack
+            way = dataclasses.replace(way, tail=growth.STOP + way.tail)
+        self._spent_s += resource.worked_s() - now_s
+        return REPEAT.join((way.head, way.left, way.middle, way.right, way.tail))
+
+    def require_linear(self, run: Callable[[bytes], object], way: Growth) -> None:
+        """Raise Violation if the time of `run` grows too fast, and is long for a large input."""
+        started_s = resource.worked_s()
+        try:
+            growth.require_slope("superlinear time", run, way, settled_s=SETTLED_S)
+        except Violation:
+            with cpu_time.bare():
+                if cpu_time.timed(run, way.at(LARGE_BYTES)) >= HARMFUL_S:
+                    raise
+        finally:
+            self._spent_s += resource.worked_s() - started_s
+
+
+def growth_of(data: bytes) -> Growth | None:
+    """Return the measurement that an input describes, or None for an ordinary input."""
+    if REPEAT not in data:
+        return None
+    parts = [*data.split(REPEAT, 4), b"", b"", b""][:5]
+    return Growth(*parts) if parts[1] or parts[3] else None
