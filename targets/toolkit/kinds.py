@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
+from fuzzfarm.targets.toolkit.injection import unknown_kind
 from fuzzfarm.targets.toolkit.permissions import Permissions
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
@@ -197,6 +198,13 @@ class Check:
     """
     permissions: Permissions | None = None
     """The access that the sandbox must allow for this check, or None to use the target's."""
+    detect: tuple[str, ...] | None = None
+    """The injection detectors to run: any of `"shell"`, `"eval"`, `"pickle"` and `"path"`.
+
+    None selects all of them for a `Fuzz` check of your own target, and none for other checks.
+    """
+    roots: tuple[str, ...] = ()
+    """The folders that a path made from the input must not leave, relative to the project."""
 
     if TYPE_CHECKING:  # a field here would come before the positional fields of each kind
 
@@ -205,7 +213,12 @@ class Check:
             """One line that states the property that the check tests."""
 
     def __post_init__(self) -> None:
-        """Raise ValueError if a limit or the weight is not positive."""
+        """Raise ValueError if a limit or the weight is not positive, or a detector is unknown."""
+        for name in ("detect", "roots"):
+            if isinstance(text := getattr(self, name), str):
+                raise ValueError(f"{name} must be a tuple: write ({text!r},)")
+        if message := unknown_kind(self.detect or ()):
+            raise ValueError(message)
         for name in ("max_size_bytes", "timeout_s", "memory_mib", "weight"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name} is {getattr(self, name)}: it must be above 0")
