@@ -9,14 +9,16 @@ per user, which all state directories share. Valid bytecode next to the sources 
 from __future__ import annotations
 
 import contextlib
-import functools
 import importlib.util
 import os
 import pathlib
 import sys
 import time
-from collections.abc import Iterator
 from typing import Any, Final
+
+from fuzzfarm.targets.support.user_cache import SEEDS
+from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
+from fuzzfarm.targets.support.user_cache import write as write  # noqa: PLC0414 - a re-export
 
 UNUSED_S: Final = 30 * 86400.0
 """The seconds after which a cached file that has not been used is deleted."""
@@ -35,36 +37,6 @@ LINKS: Final = "links"
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """The size of a .pyc header: Python's magic number, flags, and the time and size of the source."""
-
-
-@functools.cache
-def folder() -> pathlib.Path | None:
-    """Return the cache folder, or None if no candidate is writable.
-
-    The candidates are `$PYTHONPYCACHEPREFIX`, `$XDG_CACHE_HOME/fuzzfarm` or `~/.cache/fuzzfarm`,
-    and finally a private folder of this user in the temporary directory.
-    """
-    if sys.pycache_prefix is not None:
-        return pathlib.Path(sys.pycache_prefix)
-    for candidate in _candidates():
-        try:
-            pathlib.Path(candidate).mkdir(0o700, parents=True, exist_ok=True)
-            # Code is loaded from here, so other users must not be able to write to it.
-            status = os.lstat(candidate)
-        except OSError:
-            continue
-        if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(candidate, 7):
-            return pathlib.Path(candidate)
-    return None
-
-
-def _candidates() -> Iterator[str]:
-    configured = os.environ.get("XDG_CACHE_HOME", "")
-    usual = os.path.expanduser("~/.cache")  # noqa: PTH111 - pathlib raises without a home directory
-    yield f"{configured if pathlib.PurePath(configured).is_absolute() else usual}/fuzzfarm"
-    import tempfile  # every process needs the folder, but few get this far
-
-    yield f"{tempfile.gettempdir()}/fuzzfarm-{os.geteuid()}"
 
 
 def keep(*, always: bool = False) -> None:
@@ -131,15 +103,6 @@ def _fits(kept: str, source: str) -> bool:
     return header[8:] == b"".join((number & 0xFFFFFFFF).to_bytes(4, "little") for number in numbers)
 
 
-def write(path: str | pathlib.Path, data: bytes) -> None:
-    """Write a cache file atomically. Do nothing if it cannot be written."""
-    draft = pathlib.Path(f"{path}.{os.urandom(8).hex()}")
-    with contextlib.suppress(OSError):
-        draft.parent.mkdir(parents=True, exist_ok=True)
-        draft.write_bytes(data)
-        draft.replace(path)
-
-
 def used(path: pathlib.Path) -> None:
     """Refresh a cached file's modification time so that it is not pruned, at most once a day."""
     if time.time() - path.stat().st_mtime > _DAY_S:
@@ -160,7 +123,7 @@ def prune() -> None:
             return
         stamp.touch()
         theirs = str(root) == sys.pycache_prefix
-        for part in (INSTRUMENTED, METHODS, *(() if theirs else ("bytecode",))):
+        for part in (INSTRUMENTED, METHODS, SEEDS, *(() if theirs else ("bytecode",))):
             for path in (root / part).rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)

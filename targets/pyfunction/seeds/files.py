@@ -1,0 +1,195 @@
+"""Finds the source files, tests, documents and data files of a package, without importing it."""
+
+from __future__ import annotations
+
+import dataclasses
+import fnmatch
+import importlib.machinery
+import importlib.util
+import itertools
+import os
+import pathlib
+import re
+import subprocess
+import sysconfig
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
+
+MOST_FILES: Final = 20_000
+"""The number of files at which the search below one folder stops."""
+GIT_LIMIT_S: Final = 10.0
+_TEST_FOLDER: Final = re.compile(
+    r"(?i)(?:\w+_|unit)?test(?:s|ing|suite)?(?:[_-]?(?:data|files|cases))?"
+    r"|fixtures?|examples?|samples?"
+)
+_FOREIGN: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
+_DOCS: Final = (("doc",), ("docs",))
+_DOCUMENTS: Final = (".md", ".rst", ".txt", "")
+_NO_DATA: Final = (".py", ".pyi", ".pyc", ".pyx", ".so", ".pyd", ".sh", ".log", ".lock", ".typed")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Files:
+    """The files of a package. Each list is sorted."""
+
+    code: list[pathlib.Path]
+    tests: list[pathlib.Path]
+    documents: list[pathlib.Path]
+    data: list[pathlib.Path]
+    """The files in folders of tests or examples that are not code."""
+    watched: list[pathlib.Path]
+    """The folders and ignore files that determine which files are listed."""
+
+
+def locate(module: str, folders: Sequence[str] = ()) -> pathlib.Path | None:
+    """Return the folder or the file of a top-level module, looking in `folders` first."""
+    found = importlib.machinery.PathFinder.find_spec(module, list(folders))
+    if found is None or found.origin is None:  # a folder without __init__.py has the lowest rank
+        try:
+            found = importlib.util.find_spec(module) or found
+        except (ImportError, ValueError):
+            return None
+    if found is None:
+        return None
+    if found.submodule_search_locations:
+        return pathlib.Path(next(iter(found.submodule_search_locations))).absolute()
+    if found.origin == "frozen":
+        return _standard_library() / f"{module}.py"
+    return pathlib.Path(found.origin).absolute() if found.origin and found.has_location else None
+
+
+def is_test(relative: pathlib.PurePath) -> bool:
+    """Return whether a path, relative to a project or package, belongs to tests or examples."""
+    if any(map(_TEST_FOLDER.fullmatch, relative.parts[:-1])):
+        return True
+    return re.fullmatch(r"(?:test_\w+|\w+_tests?|tests?|conftest)\.py", relative.name) is not None
+
+
+def of_packages(locations: Iterable[pathlib.Path]) -> Files:
+    """Return the files of top-level modules, and the tests and documents of their checkouts."""
+    found = Files([], [], [], [], [])
+    for location in locations:
+        checkout = _checkout(location)
+        if checkout is None or not location.is_relative_to(checkout):
+            _add(found, _walk(location, found.watched), location.parent, location)
+        if checkout is not None:
+            _add(found, listed(checkout, found.watched), checkout, location)
+        elif location.parent == _standard_library():
+            tests = location.parent / "test" / f"test_{location.stem}"
+            paths = (tests, tests.with_suffix(".py"))
+            inside = (file for path in paths for file in _walk(path, found.watched))
+            _add(found, inside, location.parent, location)
+    for paths_of_kind in (found.code, found.tests, found.documents, found.data, found.watched):
+        paths_of_kind[:] = sorted(set(paths_of_kind), key=str)
+    return found
+
+
+def listed(root: pathlib.Path, watched: list[pathlib.Path]) -> list[pathlib.Path]:
+    """Return the files below a project's folder, except for hidden and git-ignored ones.
+
+    Add the paths on which the result depends to `watched`.
+    """
+    visible = _known_to_git(root)
+    seen: list[pathlib.Path] = []
+    files = list(_walk(root, seen, visible))
+    rules = [file for it in (*root.parents, *seen) if (file := it / ".gitignore").is_file()]
+    watched += (*seen, *rules, root / ".git" / "info" / "exclude")
+    if visible is not None:
+        return files
+    # Without git, each pattern applies everywhere. That can only leave out too much.
+    lines = (line.strip() for file in rules for line in text_in(file).splitlines())
+    names = {line.strip("/").removeprefix("**/") for line in lines if line and line[0] not in "#!"}
+    patterns = [fnmatch.translate(f"*/{name}{end}") for name in names for end in ("", "/*")]
+    ignored = re.compile("|".join(patterns) or "(?!)")
+    return [file for file in files if not ignored.match(f"/{file.relative_to(root)}")]
+
+
+def text_in(file: pathlib.Path) -> str:
+    """Return the text of a file, or "" if it cannot be read."""
+    try:
+        return file.read_text(encoding="utf-8-sig", errors="replace")
+    except OSError:
+        return ""
+
+
+def _add(
+    found: Files, files: Iterable[pathlib.Path], root: pathlib.Path, package: pathlib.Path
+) -> None:
+    for file in files:
+        is_inside = file.is_relative_to(package)
+        # A package may itself be named `examples`, or lie in such a folder.
+        relative = file.relative_to(package if is_inside else root)
+        is_readme = file.name.upper().startswith("README")
+        if file.suffix == ".py" and is_test(relative):
+            found.tests.append(file)
+        elif file.suffix in (".py", ".pyi"):
+            found.code.extend([file] if is_inside else [])
+        elif is_test(relative) and not is_readme:
+            found.data.extend([] if file.suffix in _NO_DATA else [file])
+        elif file.suffix in _DOCUMENTS and (is_readme or relative.parts[:1] in _DOCS):
+            found.documents.append(file)
+
+
+def _standard_library() -> pathlib.Path:
+    return pathlib.Path(sysconfig.get_path("stdlib"))
+
+
+def _checkout(location: pathlib.Path) -> pathlib.Path | None:
+    """Return the project that holds the tests of a top-level module, if there is one."""
+    if location.parent.name.endswith("-packages") or location.is_relative_to(_standard_library()):
+        root = project_root()  # the package may be an installed copy of this project
+        copies = (root / folder / location.name for folder in ("", "src", "lib"))
+        return root if root != location.parent and any(it.exists() for it in copies) else None
+    home = pathlib.Path(os.path.expanduser("~"))  # noqa: PTH111 - pathlib raises without a home
+    nearby = itertools.takewhile(lambda it: it not in (home, it.parent), location.parents)
+    marked = (it for it in nearby if any((it / name).exists() for name in ROOT_MARKERS))
+    return next(marked, None if location.parent == home else location.parent)
+
+
+def _known_to_git(root: pathlib.Path) -> set[str] | None:
+    """Return the files that git does not ignore and their folders, or None if git cannot say."""
+    command = "git -c core.fsmonitor=false ls-files -z --cached --others --exclude-standard"
+    try:
+        ended = subprocess.run(
+            command.split(), cwd=root, capture_output=True, timeout=GIT_LIMIT_S, check=True
+        )
+    except (OSError, subprocess.SubprocessError):
+        return None
+    known: set[str] = set()
+    for name in os.fsdecode(ended.stdout).split("\0"):
+        rest = name
+        while rest and f"{root}/{rest}" not in known:
+            known.add(f"{root}/{rest}")
+            rest = rest.rpartition("/")[0]
+    return known
+
+
+def _walk(
+    root: pathlib.Path, watched: list[pathlib.Path], visible: set[str] | None = None
+) -> Iterator[pathlib.Path]:
+    """Yield the regular files below `root` that are not hidden, those nearest to it first."""
+    if root.is_file():
+        yield root
+        return
+    folders, count = [root], 0
+    for folder in folders:
+        try:
+            with os.scandir(folder) as listing:
+                entries = sorted(listing, key=lambda entry: entry.name)
+        except OSError:
+            continue
+        if folder != root and any(entry.name == "pyvenv.cfg" for entry in entries):
+            continue
+        watched.append(folder)
+        for entry in entries:
+            count += 1
+            if count > MOST_FILES:
+                return
+            if entry.name[0] == "." or (visible is not None and entry.path not in visible):
+                continue
+            if entry.is_file(follow_symlinks=False):
+                yield folder / entry.name
+            elif entry.is_dir(follow_symlinks=False) and entry.name not in _FOREIGN:
+                folders.append(folder / entry.name)
