@@ -18,7 +18,7 @@ import ctypes
 import dataclasses
 import functools
 import types
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
@@ -80,6 +80,8 @@ _files: Final[dict[tuple[str, int], list[Branch]]] = {}
 """The branches of each source file, keyed by the file's path and its number of branches."""
 _found: Final[list[Branch]] = []
 """The branches that were just reached for the first time and are not in a group yet."""
+newly_reached: Final[Sized] = _found
+"""A live view that is not empty if the current execution has reached a new branch."""
 _reached: Final[list[Branch]] = []
 _known: Final[set[Branch]] = set()
 """A set of the branches in `_reached`, for fast membership tests."""

@@ -37,7 +37,7 @@ class Versions:
         new = [source for name, source in [*sources.items()] if name not in self._done]
         others: dict[int, types.CodeType] = {}
         for source in new:
-            if source.codes and self._finder.covers(source.name):
+            if source.codes and (source.is_on_demand or self._finder.covers(source.name)):
                 others.update(self._others(source))
         for function in all_functions() if others else ():
             if (other := others.get(id(function.__code__))) is not None:

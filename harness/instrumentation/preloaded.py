@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import (
@@ -21,7 +21,8 @@ from fuzzfarm.harness.instrumentation import (
     sys_monitoring,
 )
 from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
-from fuzzfarm.harness.instrumentation.variants import sources
+from fuzzfarm.harness.instrumentation.patch_cache import Hooks
+from fuzzfarm.harness.instrumentation.variants import Source, sources
 
 CHANGED: Final = (
     "a plugin or an import hook loaded such code before the farm did, and changed it; "
@@ -43,12 +44,29 @@ def instrument_all() -> None:
     missed = [(finder, *one) for finder in import_hook.finders() for one in _missed(finder)]
     if not missed:
         return
-    functions: dict[int, list[Any]] = {id(namespace): [] for *_, namespace in missed}
-    for function in code_versions.all_functions():
-        if id(function.__globals__) in functions:
-            functions[id(function.__globals__)].append(function)
+    functions = _functions_of([namespace for *_, namespace in missed])
     for finder, name, path, namespace in missed:
-        _instrument(finder, name, path, functions[id(namespace)])
+        source = import_hook.source_of(name, path, finder.rewrite)
+        changed = _instrument(source, finder.hooks, functions[id(namespace)])
+        omissions.report("function", changed, CHANGED)
+
+
+def instrument_on_demand(modules: Sequence[tuple[str, dict[str, Any]]], hooks: Hooks) -> None:
+    """Instrument modules that an input has executed, each given by its name and namespace."""
+    functions = _functions_of([namespace for _, namespace in modules])
+    for name, namespace in modules:
+        source = import_hook.source_of(name, code_words.file_of(namespace), None)
+        source.is_on_demand = True
+        _instrument(source, hooks, functions[id(namespace)])
+
+
+def _functions_of(namespaces: Sequence[dict[str, Any]]) -> dict[int, list[Any]]:
+    """Return the functions that were defined in each namespace, by the namespace's `id`."""
+    functions: dict[int, list[Any]] = {id(namespace): [] for namespace in namespaces}
+    for function in code_versions.all_functions():
+        if (defined := functions.get(id(function.__globals__))) is not None:
+            defined.append(function)
+    return functions
 
 
 def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
@@ -77,15 +95,16 @@ def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
             import_hook.report_without_source(name, path)
 
 
-def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> None:
-    source = import_hook.source_of(name, path, finder.rewrite)
+def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]:
+    """Replace the code of a module's functions. Return the names of those that were modified."""
+    name, path = source.name, source.path
     try:
         plain = source.plain()
     except (OSError, SyntaxError, ValueError):  # it is in an archive, or not written in Python
         import_hook.report_without_source(name, path)
-        return
+        return []
     # Code objects compare by content, so code that was modified has no match and is left alone.
-    patched = dict(exclusions.pairs(plain, source.instrument(finder.hooks)))
+    patched = dict(exclusions.pairs(plain, source.instrument(hooks)))
     locations = {(code.co_qualname, code.co_firstlineno) for code in patched}
     changed = []
     for function in functions:
@@ -103,9 +122,9 @@ def _instrument(finder: Finder, name: str, path: str, functions: list[Any]) -> N
         function.__code__ = patch_cache.renamed(code, own.co_filename) if is_frozen else code
         if is_frozen and not sys_monitoring.has_atheris():
             sys_monitoring.watch(function.__code__)
-        if name.partition(".")[0] in sys.stdlib_module_names:
+        if name.partition(".")[0] in sys.stdlib_module_names and not source.is_on_demand:
             _shared.append((function, own))
-    omissions.report("function", sorted(set(changed)), CHANGED)
+    return sorted(set(changed))
 
 
 def unobserved(handler: Handler) -> Handler:

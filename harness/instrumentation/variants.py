@@ -32,6 +32,8 @@ class Source:
         self._rewritten = rewritten
         self._makers = makers
         self._hooks = patch_cache.CALLS
+        self.is_on_demand = False
+        """Whether the module is instrumented because an input executed it; see `on_demand`."""
         self.codes: list[types.CodeType] = []
         """The instrumented versions so far; the first is the one that was imported."""
 

@@ -32,8 +32,9 @@ def _from_json(text: str) -> Subject:
     fields = _with_tuples(json.loads(text))
     described = _with_tuples(fields["described"])
     described["limits"] = _with_tuples(described["limits"])
-    inputs = fields["inputs"] and Inputs(**fields["inputs"])
-    return Subject(**fields | {"inputs": inputs, "described": Described(**described)})
+    fields["described"] = Described(**described)
+    fields["inputs"] = fields["inputs"] and Inputs(**fields["inputs"])
+    return Subject(**fields)
 
 
 def _with_tuples(record: dict[str, Any]) -> dict[str, Any]:

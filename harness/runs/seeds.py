@@ -15,11 +15,14 @@ def too_big(size_bytes: int, limit_bytes: int) -> str:
 
 
 def stage_seeds(
-    sources: Iterable[pathlib.Path], into: pathlib.Path, max_size_bytes: int
+    sources: Iterable[pathlib.Path],
+    into: pathlib.Path,
+    max_size_bytes: int,
+    large_bytes: int = LARGE_BYTES,
 ) -> tuple[tuple[str, ...], list[str]]:
     """Link the usable seed files in the folders `sources` into the folder `into`.
 
-    Return the paths of the seeds larger than `LARGE_BYTES`, and a message for each file that is too
+    Return the paths of the seeds larger than `large_bytes`, and a message for each file that is too
     big for the check or unreadable. Large seeds are not linked, because libFuzzer would grow its
     inputs to the length of the longest seed.
     """
@@ -44,7 +47,7 @@ def stage_seeds(
                 else:
                     with path.open("rb") as file:
                         file.read(1)  # report an unreadable file here, not in a worker
-                    if status.st_size > LARGE_BYTES:
+                    if status.st_size > large_bytes:
                         large.append(str(path.resolve()))
                     else:
                         (into / f"{linked:06d}").symlink_to(path.resolve())

@@ -19,7 +19,7 @@ from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.corpus_secrets import screened
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.harness.runs.seeds import stage_seeds
+from fuzzfarm.harness.runs.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
@@ -137,10 +137,13 @@ class Places:
         steady = self._options.steady
         stored = [running.corpus.folder] if steady else []
         sources = [running.job.seeds, *self._options.seeds, *stored]
+        limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(
             [source for source in sources if source.is_dir()],
             running.seeds_folder,
-            running.job.selected.check.max_size_bytes,
+            limit,
+            # Users of libFuzzer expect that all seeds of their harness are mutated.
+            limit if running.job.inputs.collect else LARGE_BYTES,
         )
         if steady:
             small = sum(1 for _ in running.seeds_folder.iterdir())

@@ -27,7 +27,8 @@ HEARTBEAT_S: Final = 0.5
 _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
 _INSTRUMENTS: Final = tuple(
-    f"/harness/instrumentation/{name}.py" for name in ("variants", "code_versions", "code_words")
+    f"/harness/instrumentation/{name}.py"
+    for name in ("variants", "code_versions", "code_words", "preloaded")
 )
 _COMPILES: Final = ("/numba/core/compiler_lock.py",)
 

@@ -115,7 +115,8 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
         channel.say(Refused(str(error), error.exit_code))
         return None
     preloaded.instrument_all()
-    misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
+    if loaded.subject.described is None:  # otherwise the user has not written these names
+        misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
     modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
     coverage.hear_landmarks()
     vocabulary.set_words(code_words.without_secrets(code_words.words_of(modules), spec.secrets))

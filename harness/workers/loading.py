@@ -111,7 +111,8 @@ def load_job(
     if subject.described is not None:
         sys.path[:0] = [path for path in subject.described.folders if path not in sys.path]
     faults.plant(chosen.fault)
-    if instrumented:
+    on_demand = instrumented and subject.described is not None and subject.described.on_demand
+    if instrumented and not on_demand:
         import_hook.install(subject.instrument, rewrite, hooks)
     name = spec.package.rpartition(".")[2]
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
@@ -119,10 +120,21 @@ def load_job(
     loader: Loader = load(spec.loader or BYTES_LOADER)
     request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
     loaded = loader(Loaded(check, subject, inputs, _never, adapter, None), request)
+    if on_demand:
+        loaded = _instrumenting_on_demand(loaded, hooks)
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
         uncaught_errors.listen()  # again, because a user's check may have imported asyncio
     forks.remember_handlers()
     return loaded
+
+
+def _instrumenting_on_demand(loaded: Loaded, hooks: Hooks) -> Loaded:
+    """Return the job with a check that instruments the modules that it executes."""
+    from fuzzfarm.harness.instrumentation.on_demand import Observer
+
+    include, exclude = (getattr(loaded.adapter, name, ()) for name in ("include", "exclude"))
+    observer = Observer(loaded.own, hooks, include, exclude)
+    return dataclasses.replace(loaded, run=observer.wrap(loaded.run))
 
 
 def _adapter(subject: Subject, argument: str, where: str) -> Any:

@@ -1,10 +1,55 @@
-"""Recognizes a path on the command line."""
+"""Recognizes atheris harnesses, and folders of them, on the command line."""
 
 from __future__ import annotations
 
+import os
+import pathlib
+import re
+from typing import Final
+
 from fuzzfarm.targets.discovery.own_code import Options
+from fuzzfarm.targets.pyharness.source import is_harness
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import portable, with_options
+from fuzzfarm.targets.toolkit import companions
+
+_PINNED: Final = re.compile(r"(.+)@([\w.-]+)==([\w.!+-]+)")
+_OPTIONS: Final = (*companions.FLAGS, "root", "no-detect")
+_FOREIGN: Final = frozenset(("node_modules", "site-packages", "build", "dist", "__pycache__"))
 
 
 def recognize(text: str, options: Options) -> list[str]:
-    """Return the selections for the text, or none if it is something else."""
-    return []
+    """Return the selections for a harness or for the harnesses in a folder.
+
+    The path may be followed by `@PACKAGE==VERSION`.
+    """
+    own = {name: options[name] for name in _OPTIONS if options.get(name)}
+    path, version = pathlib.Path(text), ""
+    if not os.path.lexists(text) and (pinned := _PINNED.fullmatch(text)):
+        path, version, own["package"] = pathlib.Path(pinned[1]), f"=={pinned[3]}", [pinned[2]]
+    if os.path.isdir(path):  # noqa: PTH112 - pathlib raises an error for a very long text
+        files = harnesses_in(path)
+    else:
+        files = [path] if is_harness(path) else []
+    return [f"pyharness:atheris@file://{with_options(portable(it), own)}{version}" for it in files]
+
+
+def harnesses_in(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Return the atheris harnesses below a folder, except for those of installed packages."""
+    found: list[pathlib.Path] = []
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [name for name in folders if not _is_foreign(pathlib.Path(parent, name))]
+        files = (pathlib.Path(parent, name) for name in names if name.endswith(".py"))
+        found += filter(_is_harness_or_broken, files)
+    return sorted(found)
+
+
+def _is_harness_or_broken(path: pathlib.Path) -> bool:
+    try:
+        return is_harness(path)
+    except FarmError:  # its job reports the error, and the others still run
+        return True
+
+
+def _is_foreign(folder: pathlib.Path) -> bool:
+    return folder.name[0] == "." or folder.name in _FOREIGN or (folder / "pyvenv.cfg").exists()

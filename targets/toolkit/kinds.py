@@ -92,6 +92,8 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    on_demand: bool = False
+    """Whether each module is instrumented when it first executes, in any package."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from fuzzfarm.targets.toolkit.oracles import shown
 HEADING: Final = "Notes of the check:"
 """The line that precedes the notes in the text of a failure."""
 _sink: Callable[[str], object] | None = None
+_preparations: Final[list[Callable[[], None]]] = []
 
 
 def note(label: str, value: object) -> None:
@@ -25,7 +26,14 @@ def note(label: str, value: object) -> None:
 def record_with(sink: Callable[[str], object] | None) -> None:
     """Pass each later note of this process to `sink` as one line; None stops that."""
     global _sink  # noqa: PLW0603 - a check has no other way to reach the replay
+    while sink is not None and _preparations:
+        _preparations.pop()()
     _sink = sink
+
+
+def before_recording(prepare: Callable[[], None]) -> None:
+    """Call `prepare` once, before the first note of this process is recorded."""
+    _preparations.append(prepare)
 
 
 def split(text: str) -> tuple[list[str], str]:

@@ -20,6 +20,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
+from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
 from fuzzfarm.harness.instrumentation import (
@@ -44,6 +45,7 @@ from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks, vocabulary
+from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
@@ -74,7 +76,10 @@ class Engine:
         self._channel = channel
         self._loaded = loaded
         self._folder = pathlib.Path(spec.folder)
-        most = MAX_RECENT_BYTES // max(loaded.check.max_size_bytes, 1)
+        is_harness = isinstance(loaded.adapter, Callback)
+        self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
+        self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
+        most = MAX_RECENT_BYTES // self._max_len
         self._recent = collections.deque[bytes](maxlen=min(max(most, 16), 1000))
         self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
@@ -169,6 +174,8 @@ class Engine:
 
     def _usual(self) -> Run:
         plain, deadly = self._loaded.run, frozenset(self._spec.deadly)
+        if self._harness is not None:
+            plain = self._harness.rejecting(plain, self._forget)
         if not deadly:
             return plain
 
@@ -177,6 +184,12 @@ class Engine:
             return None if known else plain(data, subject)
 
         return passing_over
+
+    def _forget(self) -> None:
+        """Drop the coverage of an input that the harness has rejected."""
+        self._has_coverage = True
+        if self._counters is not None:
+            self._counters.forget()
 
     def _keep(self, error: BaseException, data: bytes) -> None:
         lifecycle.refuse(error, self._channel)
@@ -354,6 +367,7 @@ class Engine:
 
         os.dup2(self._spec.stats_fd, 2)
         custom = {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
+        custom |= self._harness.setup_options() if self._harness else {}
         atheris.Setup(self._arguments(), self._execute, **custom)
         atheris.Fuzz()
 
@@ -364,7 +378,7 @@ class Engine:
         spec, intake = self._spec, self._intake
         settings = Settings(
             runs=self._runs,
-            max_size=self._loaded.check.max_size_bytes,
+            max_size=self._max_len,
             patience=PATIENCE if self._grammar is None else 0,
             words=dictionaries.read(self._dictionary()),
             own=self._loaded.own,
@@ -402,7 +416,8 @@ class Engine:
             return lambda data, max_size, _seed: bytewise(data, max_size)
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
-        return mixed(self._grammar, ways, bytewise)
+        usual = mixed(self._grammar, ways, bytewise)
+        return self._harness.mutator(usual) if self._harness else usual
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
@@ -422,6 +437,7 @@ class Engine:
             f"-len_control={PATIENCE if self._grammar is None else 0}",
             f"-artifact_prefix={spec.folder}/",
             *NO_HANDLERS,
+            *(self._harness.flags() if self._harness else ()),
         ]
         arguments.append(f"-dict={self._dictionary()}")
         if self._intake is not None:

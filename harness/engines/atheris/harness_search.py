@@ -1,0 +1,91 @@
+"""Applies the settings of a user's harness to the search: its flags, mutator and rejections."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.engines.atheris.mutator import Seeded
+from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
+
+Run = Callable[[bytes, Any], object]
+
+STEPPING_EVERY: Final = 3
+"""The rarity of mutations that start from a rejected input: one call in this many."""
+RECENT_STONES: Final = 4
+"""The number of latest rejected inputs that get half of those mutations."""
+
+
+class HarnessSearch:
+    """The search settings of one harness."""
+
+    def __init__(self, callback: Callback, spec: Spec) -> None:
+        self._callback = callback
+        seeds = (entry for folder in spec.seeds for entry in pathlib.Path(folder).iterdir())
+        self.max_len = companions.max_len(callback.flags, map(os.path.getsize, seeds))
+        """The size of the largest input to generate."""
+        self._stones: list[bytes] = []
+        """Rejected inputs that reached a new branch.
+
+        They are never stored, but the way to an accepted input often leads through them. Under
+        atheris, which ignores the callback's result, harnesses rely on that.
+        """
+
+    def flags(self) -> list[str]:
+        """Return the flags to append to libFuzzer's command line."""
+        flags = {**self._callback.flags, "max_len": self.max_len}
+        return [f"-{name}={flags[name]}" for name in companions.SEARCH_FLAGS if name in flags]
+
+    def rejecting(self, run: Run, forget: Callable[[], None]) -> Run:
+        """Return `run`, extended to call `forget` for a rejected input to drop its coverage."""
+        known = 0
+
+        def run_or_reject(data: bytes, subject: Any) -> None:
+            nonlocal known
+            result = run(data, subject)
+            if type(result) is int and result == REJECTED:
+                forget()
+                reached = branch_counts.reached() + traced_counts.reached()
+                if reached > known:
+                    known = reached
+                    self._stones.append(data)
+
+        return run_or_reject
+
+    def mutator(self, usual: Seeded) -> Seeded:
+        """Return the harness's own mutator or else `usual`, at times applied to a rejected input."""
+        own, stones = self._callback.mutator, self._stones
+        mutate = usual if own is None else _checked(own)
+
+        def choose(data: bytes, max_size: int, seed: int) -> bytes:
+            # The low bits of the seed choose among the usual mutations.
+            if stones and (not data.strip(b"\n") or (seed >> 8) % STEPPING_EVERY == 0):
+                among = min(RECENT_STONES, len(stones)) if seed >> 12 & 1 else len(stones)
+                data = stones[-1 - (seed >> 13) % among][:max_size] or data
+            return mutate(data, max_size, seed)
+
+        return choose
+
+    def setup_options(self) -> dict[str, Any]:
+        """Return the further keyword arguments for `atheris.Setup`."""
+        crossover = self._callback.crossover
+        return {} if crossover is None else {"custom_crossover": crossover}
+
+
+def _checked(mutator: Seeded) -> Seeded:
+    def mutate(data: bytes, max_size: int, seed: int) -> bytes:
+        try:
+            return bytes(mutator(data, max_size, seed))[:max_size]
+        except Exception as error:  # the harness's author needs one line, not a traceback
+            raise FarmError(
+                f"the harness's custom mutator raised {type(error).__name__}: {one_line(error)}; "
+                "make it return bytes for every input"
+            ) from error
+
+    return mutate

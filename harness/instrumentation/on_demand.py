@@ -1,0 +1,123 @@
+"""Instruments each module when an input first executes it, the standard library included.
+
+`atheris.instrument_all` patches every function of the process, which takes about 20 seconds. Here,
+a profile function observes some executions instead: the first ones, a sample of the others, and a
+repetition of each one that reaches a new branch. If an observed execution enters a module without
+instrumentation, the module is patched in place and the input runs again. All intervals are counted
+in executions, so the same seed gives the same run.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from types import FrameType
+from typing import Any, Final
+
+from fuzzfarm.harness.instrumentation import branch_counts, late_imports, preloaded, traced_counts
+from fuzzfarm.harness.instrumentation.code_words import file_of
+from fuzzfarm.harness.instrumentation.import_hook import Finder
+from fuzzfarm.harness.instrumentation.patch_cache import Hooks
+from fuzzfarm.harness.instrumentation.variants import sources
+
+Run = Callable[[bytes, Any], object]
+
+FIRST: Final = 32
+"""The number of executions that are all observed. The gaps then grow by one each time."""
+LONGEST_GAP: Final = 256
+_NEVER: Final = Finder(
+    """__main__ _frozen_importlib _frozen_importlib_external _weakrefset abc atheris concurrent
+    contextlib coverage ctypes dis encodings enum functools fuzzfarm genericpath hypothesis
+    importlib inspect linecache logging mock os pathlib pkgutil posixpath queue random re selectors
+    shutil signal socket subprocess tempfile threading traceback typing unittest warnings weakref
+    zipimport""".split()  # noqa: SIM905 - shorter than a list
+)
+"""Modules that the farm itself needs, or whose branches depend on chance, time or caches.
+
+They are instrumented only if the subject names them.
+"""
+
+
+class Observer:
+    """The state of on-demand instrumentation for one subject.
+
+    `include` and `exclude` restrict the modules as they do for `atheris.instrument_imports`.
+    """
+
+    def __init__(
+        self, own: tuple[str, ...], hooks: Hooks, include: tuple[str, ...], exclude: tuple[str, ...]
+    ) -> None:
+        self._own = Finder(own)
+        self._hooks = hooks
+        self._include, self._exclude = Finder(include), Finder(exclude)
+        self._decided: set[str] = set()
+
+    def wrap(self, run: Run) -> Run:
+        """Return a function that calls `run`, and instruments the modules that it executes."""
+        found, observed = branch_counts.newly_reached, self._observed
+        gap = left = -FIRST
+
+        def run_on_demand(data: bytes, subject: Any) -> object:
+            nonlocal gap, left
+            left -= 1
+            if left > 0:
+                result = run(data, subject)
+                if not found:
+                    return result
+                _forget_coverage()
+            else:
+                gap = left = min(gap + 1, LONGEST_GAP)
+            return observed(run, data, subject)
+
+        return run_on_demand
+
+    def _observed(self, run: Run, data: bytes, subject: Any) -> object:
+        """Run an input until all modules that it executes are instrumented."""
+        entered: dict[object, dict[str, Any]] = {}
+
+        def profile(frame: FrameType, _event: str, _argument: object) -> None:
+            namespace = frame.f_globals
+            # The top level of a module that is being imported is not the input's work.
+            if (name := namespace.get("__name__")) not in entered and not _is_importing(frame):
+                entered[name] = namespace
+
+        while True:
+            previous = sys.getprofile()
+            sys.setprofile(profile)
+            try:
+                result = run(data, subject)
+            finally:
+                sys.setprofile(previous)
+                is_changed = self._instrument(entered)
+            if not is_changed:
+                return result
+            _forget_coverage()
+
+    def _instrument(self, entered: dict[object, dict[str, Any]]) -> bool:
+        """Instrument the new modules among these, and return whether there were any."""
+        new = {name: entered[name] for name in entered.keys() - self._decided if type(name) is str}
+        self._decided.update(new)
+        wanted = [(name, new[name]) for name in sorted(new) if self._wants(name, new[name])]
+        if wanted:
+            late_imports.observed(lambda: preloaded.instrument_on_demand(wanted, self._hooks))()
+        return bool(wanted)
+
+    def _wants(self, name: str, namespace: dict[str, Any]) -> bool:
+        if name in sources or self._exclude.covers(name) or not file_of(namespace).endswith(".py"):
+            return False
+        is_included = not self._include.prefixes or self._include.covers(name)
+        return self._own.covers(name) or (is_included and not _NEVER.covers(name))
+
+
+def _is_importing(frame: FrameType | None) -> bool:
+    while frame is not None:
+        if frame.f_code.co_filename.startswith("<frozen importlib"):
+            return True
+        frame = frame.f_back
+    return False
+
+
+def _forget_coverage() -> None:
+    """Clear the counts of an execution that is about to be repeated."""
+    branch_counts.clear()
+    traced_counts.clear()

@@ -1,0 +1,149 @@
+"""Runs a harness up to `atheris.Fuzz()`, and captures what it passed to `atheris.Setup`."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import pathlib
+import sys
+import traceback
+import types
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+from fuzzfarm.targets.pyharness import provided_values, source, suspending
+from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.callbacks import Callback
+
+
+def load(settings: Mapping[str, Any]) -> Callback:
+    """Run the harness as `__main__`, and return its callback.
+
+    Raise FarmError if it fails or ends before it starts fuzzing.
+    """
+    path = pathlib.Path(settings["path"])
+    atheris = _atheris(path)
+    tree = source.parse(path)
+    module = types.ModuleType("__main__")
+    module.__file__ = str(path)
+    recorder = _Recorder(settings["flags"])
+    # The harness's classes must stay importable from `__main__`, for example for pickle.
+    recorder.kept.append(sys.modules["__main__"])
+    sys.modules["__main__"], sys.argv = module, [str(path)]
+    try:
+        with recorder.replacing(atheris):
+            suspending.execute(tree, str(path), vars(module))
+    except suspending.Suspended as stop:
+        recorder.kept.append(stop)  # its frames hold the local variables of `main`
+    except ModuleNotFoundError as error:
+        raise MissingError(
+            f"{path.name} imports {error.name}, which is not installed: install the package that "
+            "provides it, or choose another environment with --python"
+        ) from error
+    except (Exception, SystemExit) as error:  # the user needs one line, not a traceback
+        if not recorder.is_fuzzing:
+            raise FarmError(_failed(path, error)) from error
+    if recorder.callback is None or not recorder.is_fuzzing:
+        raise FarmError(
+            f"{path.name} ended without calling atheris.Setup and then atheris.Fuzz: call both "
+            "when the file is run"
+        )
+    # Crash IDs ignore frames of `__main__`, but an assertion in the harness must have a name.
+    module.__name__ = settings["module"]
+    sys.modules[module.__name__] = module
+    provided_values.show_in_replays(atheris)
+    _recorders.append(recorder)
+    return recorder.callback
+
+
+def check(data: bytes, harness: Callback) -> object:
+    """Call the harness's callback, and return its result."""
+    return harness.function(data)
+
+
+class _Recorder:
+    """Stand-ins for the functions of atheris that instrument code and start libFuzzer."""
+
+    def __init__(self, flags: Mapping[str, int]) -> None:
+        self._flags = flags
+        self._include: list[str] = []
+        self._exclude: list[str] = []
+        self._is_restricted = True
+        self.callback: Callback | None = None
+        self.is_fuzzing = False
+        self.kept: list[object] = []
+        """Objects that must not be collected while the callback is in use."""
+
+    @contextlib.contextmanager
+    def replacing(self, atheris: Any) -> Iterator[None]:
+        """Replace `Setup` and `Fuzz` in this context, and the instrumenting functions for good."""
+        usual = atheris.Setup, atheris.Fuzz
+        atheris.Setup, atheris.Fuzz = self._setup, self._fuzz
+        atheris.instrument_all = self._instrument_all
+        atheris.instrument_imports = self._instrument_imports
+        atheris.instrument_func = lambda func: func
+        # The farm reads the patterns and prefixes from the code instead, which changes no behaviour.
+        atheris.enabled_hooks = set()
+        try:
+            yield
+        finally:
+            atheris.Setup, atheris.Fuzz = usual
+
+    def _instrument_all(self) -> None:
+        self._is_restricted = False
+
+    def _instrument_imports(
+        self,
+        include: Sequence[str] | None = None,
+        exclude: Sequence[str] | None = None,
+        enable_loader_override: bool = True,
+    ) -> contextlib.AbstractContextManager[None]:
+        del enable_loader_override
+        self._include += [name.partition(".")[0] for name in include or ()]
+        self._exclude += exclude or ()
+        self._is_restricted &= bool(include)
+        return contextlib.nullcontext()
+
+    def _setup(
+        self, args: Sequence[str], test_one_input: Callable[[bytes], object], **options: Any
+    ) -> list[str]:
+        pairs = (str(it)[1:].partition("=") for it in args[1:] if str(it).startswith("-"))
+        flags = {
+            name: companions.number(name, value, "atheris.Setup")
+            for name, _, value in pairs
+            if name in companions.SEARCH_FLAGS
+        }
+        self.callback = Callback(
+            function=test_one_input,
+            flags={**flags, **self._flags},
+            mutator=options.get("custom_mutator"),
+            crossover=options.get("custom_crossover"),
+            include=tuple(self._include) if self._is_restricted else (),
+            exclude=tuple(self._exclude),
+        )
+        return [it for it in args if not str(it).startswith("-") or str(it).startswith("--")]
+
+    def _fuzz(self) -> None:
+        self.is_fuzzing = True
+        raise suspending.Suspended
+
+
+_recorders: list[_Recorder] = []
+
+
+def _atheris(path: pathlib.Path) -> Any:
+    try:
+        return importlib.import_module("atheris")
+    except (ImportError, RuntimeError) as error:  # atheris rejects a Python that it does not know
+        raise MissingError(
+            f"{path.name} needs atheris, which cannot be imported ({one_line(error)}): install it, "
+            "or choose a Python that it supports with --python"
+        ) from error
+
+
+def _failed(path: pathlib.Path, error: BaseException) -> str:
+    frames = traceback.extract_tb(error.__traceback__)
+    line = next((f":{it.lineno}" for it in reversed(frames) if it.filename == str(path)), "")
+    cause = f"{type(error).__name__}: {one_line(error)}"
+    return f"{path.name}{line} raises {cause} before it starts fuzzing: fix the harness"

@@ -1,0 +1,170 @@
+"""Finds the seed corpus, dictionary and options of a fuzz target by OSS-Fuzz's naming.
+
+For `fuzz_x.py` or the binary `fuzz_x`, these are `fuzz_x_seed_corpus.zip` or a folder with that
+name, `fuzz_x.dict` and `fuzz_x.options`.
+"""
+
+from __future__ import annotations
+
+import configparser
+import dataclasses
+import pathlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.toolkit.kinds import Subject
+
+LARGEST_BYTES: Final = 1 << 20
+"""The size of the largest input, unless `max_len` allows more. It is libFuzzer's limit too."""
+USUAL_BYTES: Final = 4096
+"""The size of the largest generated input, unless `max_len` or a larger seed changes it."""
+MOST_SEED_BYTES: Final = 256 << 20
+"""The limit for all seeds of a target together, which also bounds what an archive unpacks to."""
+MEMORY_MIB: Final = 2048
+"""The default of libFuzzer's `-rss_limit_mb`."""
+NO_LIMIT: Final = 1_000_000
+"""The seconds or MiB that stand for a limit that was switched off with 0."""
+SEARCH_FLAGS: Final = (
+    *("max_len", "len_control", "only_ascii", "use_value_profile", "mutate_depth", "cross_over"),
+    *("use_cmp", "use_counters", "use_memmem", "reduce_inputs", "shrink", "entropic"),
+    *("prefer_small", "shuffle", "keep_seed", "cross_over_uniform_dist"),
+)
+"""The libFuzzer flags that only change the search, and are passed on to it."""
+LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
+FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
+"""The libFuzzer flags that belong to one fuzz target, and not to the run."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Companions:
+    """The files that come with a fuzz target, and the libFuzzer flags that apply to it."""
+
+    seeds: tuple[pathlib.Path, ...]
+    """Folders and zip files."""
+    dictionary: pathlib.Path | None
+    flags: Mapping[str, int]
+
+    def limits(self) -> dict[str, Any]:
+        """Return the values for a check's fields that the flags ask for."""
+        limits: dict[str, Any] = {
+            "max_size_bytes": max(self.flags.get("max_len", 0), LARGEST_BYTES),
+            "memory_mib": self.flags.get("rss_limit_mb", MEMORY_MIB) or NO_LIMIT,
+        }
+        if "timeout" in self.flags:
+            limits["timeout_s"] = float(self.flags["timeout"] or NO_LIMIT)
+        return limits
+
+    def settings(self) -> dict[str, Any]:
+        """Return the seeds and flags as JSON data for `Described.settings`."""
+        return {"seeds": [*map(str, self.seeds)], "flags": dict(self.flags)}
+
+
+def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
+    """Return the companions of a fuzz target. Raise FarmError if a flag has an invalid value.
+
+    Flags in `given` take precedence over the options file, and later ones over earlier ones.
+    """
+    name, folder = path.name.removesuffix(".py"), path.parent
+    flags = _options(folder / f"{name}.options")
+    for more in given:
+        flags.update(more)
+    named = [folder / flags["dict"]] if "dict" in flags else []
+    dictionaries = (*named, *(folder / it / f"{name}.dict" for it in ("", "dictionaries")))
+    zips = [folder / f"{name}_seed_corpus.zip"]
+    folders = [folder / f"{name}_seed_corpus"]
+    folders += [folder / parent / name for parent in ("corpus", "corpora", "seeds", "seed_corpus")]
+    seeds = (*filter(pathlib.Path.is_file, zips), *filter(pathlib.Path.is_dir, folders))
+    if not seeds:  # a project with one kind of input often has a single folder for all targets
+        shared = (folder / parent for parent in ("corpus", "seeds", "seed_corpus"))
+        seeds = tuple(it for it in shared if it.is_dir() and _holds_only_files(it))
+    numbers = {
+        flag: number(flag, value, path.name)
+        for flag, value in flags.items()
+        if flag in FLAGS and flag != "dict"
+    }
+    return Companions(seeds, next(filter(pathlib.Path.is_file, dictionaries), None), numbers)
+
+
+def number(flag: str, value: str, source: str) -> int:
+    """Return the value of a numeric flag. Raise FarmError if it is not a whole number."""
+    if not (value.isascii() and value.isdecimal() and len(value) < 10):
+        raise FarmError(f"{source}: -{flag}={value} is invalid: give a whole number of 0 or more")
+    return int(value)
+
+
+def given_flags(options: Mapping[str, Sequence[str]]) -> dict[str, str]:
+    """Return the last value of each libFuzzer flag among the options of a selection."""
+    return {name: values[-1] for name, values in options.items() if name in FLAGS and values}
+
+
+def collect(subject: Subject) -> Iterator[bytes]:
+    """Yield the seeds in the folders and zip files of a described subject."""
+    settings = subject.described.settings if subject.described else {}
+    left = MOST_SEED_BYTES
+    largest = max(settings["flags"].get("max_len", 0), LARGEST_BYTES)
+    for source in map(pathlib.Path, settings["seeds"]):
+        for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
+            left -= len(data)
+            if left < 0:
+                return
+            yield data
+
+
+def max_len(flags: Mapping[str, int], seed_sizes: Iterable[int]) -> int:
+    """Return the size of the largest input to generate, as libFuzzer chooses it."""
+    return flags.get("max_len") or min(max((USUAL_BYTES, *seed_sizes)), LARGEST_BYTES)
+
+
+def _holds_only_files(folder: pathlib.Path) -> bool:
+    return not any(entry.is_dir() for entry in folder.iterdir())
+
+
+def _is_hidden(path: pathlib.PurePath) -> bool:
+    return any(part.startswith(".") or part == "__MACOSX" for part in path.parts)
+
+
+def _in_folder(folder: pathlib.Path, largest: int) -> Iterator[bytes]:
+    for path in sorted(folder.rglob("*")):
+        if path.is_file() and not _is_hidden(path.relative_to(folder)):
+            try:
+                with path.open("rb") as file:
+                    yield file.read(largest)
+            except OSError as error:
+                raise FarmError(
+                    f"seed {path} cannot be read: {error.strerror}: fix or remove it"
+                ) from error
+
+
+def _in_zip(path: pathlib.Path, largest: int) -> Iterator[bytes]:
+    import zipfile
+    import zlib
+
+    try:
+        with zipfile.ZipFile(path) as archive:
+            for entry in archive.infolist():
+                if not entry.is_dir() and not _is_hidden(pathlib.PurePath(entry.filename)):
+                    with archive.open(entry) as file:
+                        yield file.read(largest)
+    except (OSError, EOFError, RuntimeError, zipfile.BadZipFile, zlib.error) as error:
+        raise FarmError(
+            f"{path} cannot be unpacked: {one_line(error)}: replace it with a valid zip file"
+        ) from error
+
+
+def _options(path: pathlib.Path) -> dict[str, str]:
+    """Return the flags in the `[libfuzzer]` section of an options file, if there is one."""
+    if not path.is_file():
+        return {}
+    parser = configparser.ConfigParser(
+        interpolation=None, strict=False, inline_comment_prefixes=("#", ";")
+    )
+    try:
+        parser.read_string(text_of(path.read_bytes()))
+    except (OSError, ValueError, configparser.Error) as error:
+        raise FarmError(
+            f"{path} cannot be read: {one_line(error)}: write [libfuzzer], and below it lines "
+            "such as max_len = 8192"
+        ) from error
+    return dict(parser["libfuzzer"]) if parser.has_section("libfuzzer") else {}
