@@ -11,7 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
@@ -40,11 +40,15 @@ MINUTES_HELP = (
 SECONDS_HELP = "Stop the run after this many seconds. Use this instead of --minutes."
 SEED = "Set the random seed to an integer, or to any text such as a commit hash (default: random)."
 SEEDS = "Also use the files in DIR as seed inputs. Can be repeated."
+LIBFUZZER = (
+    "Set a libFuzzer flag for the harnesses, such as max_len=100. Can be repeated. libFuzzer's own "
+    "spelling, -max_len=100, works too."
+)
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
-@click.command("run")
+@click.command("run", cls=libfuzzer_flags.Command)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
@@ -59,6 +63,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--fault", metavar="NAME", help=FAULT)
 @click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
+@click.option("--libfuzzer", multiple=True, metavar="NAME=VALUE", help=LIBFUZZER)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
@@ -71,12 +76,13 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 def command(
     as_json: bool, junit: pathlib.Path | None, metrics_port: int | None, fail_on: str, **fields: Any
 ) -> int:
-    """Fuzz targets or Hypothesis tests.
+    """Fuzz targets, harnesses, functions or Hypothesis tests.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] and may contain globs, for example resp or
-    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be a test file, whose
-    Hypothesis tests are fuzzed unchanged. The default is all targets and Hypothesis tests of the
-    project.
+    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be your own code: an
+    atheris harness (followed by corpus folders, as for libFuzzer), a folder of harnesses, a
+    function as MODULE:FUNCTION, or a file of Hypothesis tests. The default is all targets,
+    harnesses, saved functions and Hypothesis tests of the project.
 
     The run continues after a crash and ends with a summary. It exits with code 1 if it found a new
     or regressed crash (see --fail-on).

@@ -62,7 +62,7 @@ def words_in(modules: Iterable[str]) -> set[bytes]:
                     continue
                 seen.add(id(value))
                 if issubclass(type(value), type):
-                    waiting += _of_class(value, name)
+                    waiting += of_class(value, name)
                     continue
                 # Words are a bonus: deep nesting, or a table that a thread changes, loses a few.
                 with contextlib.suppress(Exception):
@@ -133,7 +133,7 @@ def _word(value: object) -> bytes:
     return b""
 
 
-def _of_class(value: type, module: str) -> list[Mapping[str, Any]]:
+def of_class(value: type, module: str) -> list[Mapping[str, Any]]:
     """Return a list with the class's namespace if this module defines the class, without calling
     its metaclass.
     """

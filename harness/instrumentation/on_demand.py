@@ -25,6 +25,8 @@ Run = Callable[[bytes, Any], object]
 FIRST: Final = 32
 """The number of executions that are all observed. The gaps then grow by one each time."""
 LONGEST_GAP: Final = 256
+_IMPORT: Final = sys.modules["_frozen_importlib"]._find_and_load.__code__
+"""The code of the function through which every import of a new module passes."""
 _NEVER: Final = Finder(
     """__main__ _frozen_importlib _frozen_importlib_external _weakrefset abc atheris concurrent
     contextlib coverage ctypes dis encodings enum functools fuzzfarm genericpath hypothesis
@@ -75,11 +77,15 @@ class Observer:
         """Run an input until all modules that it executes are instrumented."""
         entered: dict[object, dict[str, Any]] = {}
 
-        def profile(frame: FrameType, _event: str, _argument: object) -> None:
-            namespace = frame.f_globals
+        importing = 0
+
+        def profile(frame: FrameType, event: str, _argument: object) -> None:
+            nonlocal importing
             # The top level of a module that is being imported is not the input's work.
-            if (name := namespace.get("__name__")) not in entered and not _is_importing(frame):
-                entered[name] = namespace
+            if frame.f_code is _IMPORT:
+                importing += (event == "call") - (event == "return")
+            elif not importing:
+                entered[frame.f_globals.get("__name__")] = frame.f_globals
 
         while True:
             previous = sys.getprofile()
@@ -107,14 +113,6 @@ class Observer:
             return False
         is_included = not self._include.prefixes or self._include.covers(name)
         return self._own.covers(name) or (is_included and not _NEVER.covers(name))
-
-
-def _is_importing(frame: FrameType | None) -> bool:
-    while frame is not None:
-        if frame.f_code.co_filename.startswith("<frozen importlib"):
-            return True
-        frame = frame.f_back
-    return False
 
 
 def _forget_coverage() -> None:

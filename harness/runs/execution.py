@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.runs.libfuzzer_arguments import write_back
 from fuzzfarm.harness.runs.listeners import Listeners, Sink
 from fuzzfarm.harness.runs.options import Stop, new_name
 from fuzzfarm.harness.runs.planning import Plan
@@ -36,6 +37,8 @@ def execute(plan: Plan, sinks: Sequence[Callable[[], Sink]], opening: Sequence[E
         with in_use(plan.home.run(plan.options.run)):
             places = Places(plan.home, plan.jobs, plan.options)
             code = _supervise(plan, places, stop, sinks, opening)
+        if plan.corpus_folder is not None:
+            write_back(plan.home, plan.jobs[0], plan.corpus_folder)
         from fuzzfarm.targets.support import temporary_folders
 
         temporary_folders.sweep()  # at the end, so that it does not delay the start
@@ -58,7 +61,7 @@ def _supervise(
     from fuzzfarm.harness.runs.event_log import Journal
     from fuzzfarm.harness.runs.supervisor import Supervisor
 
-    home, _, options = plan
+    home, options = plan.home, plan.options
     try:
         require_known(home)
     except FarmError:

@@ -14,6 +14,7 @@ from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.runs import libfuzzer_arguments
 from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
@@ -34,6 +35,8 @@ class Plan(NamedTuple):
     home: Home
     jobs: Sequence[Job]
     options: Options
+    corpus_folder: pathlib.Path | None = None
+    """The user's folder that receives the first job's corpus after the run, as with libFuzzer."""
 
 
 @contextlib.contextmanager
@@ -48,9 +51,11 @@ def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
 
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
-    selections = selected(tuple(request.selections), tuple(map(str, request.pytest)))
+    named, folders = libfuzzer_arguments.divided(request.selections)
+    flags = libfuzzer_arguments.options_of(request.libfuzzer)
+    selections = selected(named, tuple(map(str, request.pytest)), flags)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
-    seeds = tuple(map(pathlib.Path, request.seeds))
+    seeds = (*folders, *map(pathlib.Path, request.seeds))
     for folder in seeds:
         if not folder.is_dir():
             raise FarmError(
@@ -67,6 +72,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
         warn(f"left out: {line}")
     if any(map(is_traced, jobs)):
         warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
+    libfuzzer_arguments.require_use(request.libfuzzer, jobs)
     _require_consent(jobs, request.consent, warn)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     ends_by_itself = request.executions is not None or suites_only
@@ -83,7 +89,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
         executions=request.executions,
         fail_on=tuple(request.fail_on),
     )
-    return Plan(home, jobs, options)
+    return Plan(home, jobs, options, next(iter(folders), None))
 
 
 def selected(

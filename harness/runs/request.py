@@ -46,6 +46,8 @@ class RunRequest:
     """Requirements to install with the subject, as with `--with`."""
     seeds: Sequence[str | os.PathLike[str]] = ()
     """Folders of additional seed inputs."""
+    libfuzzer: Sequence[str] = ()
+    """libFuzzer flags for the harnesses, each as `NAME=VALUE`."""
     home: str | os.PathLike[str] | None = None
     """The state directory. The default is `$FUZZ_HOME`, or else `.fuzz`."""
     consent: bool = False
@@ -160,6 +162,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "fault": ("--fault", (str,), "a string"),
     "pins": ("--with", (str,), "a list of strings"),
     "seeds": ("--seeds", _PATH, "a list of paths"),
+    "libfuzzer": ("--libfuzzer", (str,), "a list of strings"),
     "home": ("--home", _PATH, "a path"),
     "consent": ("--yes", (bool,), "true or false"),
     "fail_on": ("--fail-on", (str,), "a list of strings"),
@@ -167,7 +170,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "python": ("--python", _PATH, "a path"),
 }
 """For each field: its option, the types of its value or of its items, and their description."""
-_LISTS: Final = frozenset({"selections", "pytest", "pins", "seeds", "fail_on"})
+_LISTS: Final = frozenset({"selections", "pytest", "pins", "seeds", "libfuzzer", "fail_on"})
 
 
 def _normalized(name: str, value: Any) -> Any:

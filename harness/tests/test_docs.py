@@ -26,6 +26,8 @@ from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+OWN_CODE = ("pytest", "pyharness", "pyfunction")
+"""The targets that run the user's own code. Each has a page of the manual instead."""
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
 NOT_SETTINGS = {"name"}
 """Fields of settings that are not keys in `pyproject.toml`."""
@@ -183,7 +185,7 @@ def test_every_input_and_output_of_the_action_is_documented() -> None:
     assert [it for it in (*action["inputs"], *action["outputs"]) if f"| `{it}` |" not in text] == []
 
 
-@pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name != "pytest"])
+@pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name not in OWN_CODE])
 def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
     text = (ROOT / "docs" / "targets" / f"{name}.md").read_text(encoding="utf-8")
     introduction, *sections = text.split("\n## ")

@@ -9,6 +9,7 @@ import pathlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.patterns import is_path
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.toolkit.references import load
@@ -34,6 +35,8 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
         found += recognize(text, options or {})
     if not found and (is_path(text) or pathlib.Path(text).is_dir()):
         return (suite_of(text),)
+    if found and pathlib.Path(text).is_dir() and has_tests(pathlib.Path(text)):
+        found.append(suite_of(text))
     return tuple(found) or (text,)
 
 

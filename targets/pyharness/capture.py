@@ -49,12 +49,19 @@ def load(settings: Mapping[str, Any]) -> Callback:
             f"{path.name} ended without calling atheris.Setup and then atheris.Fuzz: call both "
             "when the file is run"
         )
-    # Crash IDs ignore frames of `__main__`, but an assertion in the harness must have a name.
-    module.__name__ = settings["module"]
-    sys.modules[module.__name__] = module
+    _rename(module, settings["module"])
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
     return recorder.callback
+
+
+def _rename(module: types.ModuleType, name: str) -> None:
+    """Give the harness's module a name, since crash IDs and dictionaries ignore `__main__`."""
+    module.__name__ = name
+    sys.modules[name] = module
+    for value in [*vars(module).values()]:
+        if type(value) in (types.FunctionType, type) and value.__module__ == "__main__":
+            value.__module__ = name
 
 
 def check(data: bytes, harness: Callback) -> object:
@@ -83,7 +90,7 @@ class _Recorder:
         atheris.instrument_all = self._instrument_all
         atheris.instrument_imports = self._instrument_imports
         atheris.instrument_func = lambda func: func
-        # The farm reads the patterns and prefixes from the code instead, which changes no behaviour.
+        # The farm reads the patterns and prefixes from the code instead.
         atheris.enabled_hooks = set()
         try:
             yield

@@ -12,13 +12,14 @@ from typing import Final
 from fuzzfarm.targets.pyharness import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit import companions, injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _TOOLS: Final = frozenset(
     ("atheris", "atheris_libprotobuf_mutator", "hypothesis", "pytest", "mock", "coverage", "six")
 )
 """Packages that a harness uses for its own work."""
+_TEXT_READERS: Final = ("ConsumeUnicode", "ConsumeString")
 _PLUMBING: Final = frozenset(
     """__future__ builtins collections contextlib dataclasses enum faulthandler functools hashlib
     importlib io itertools logging os pathlib random shutil signal string sys tempfile threading
@@ -63,17 +64,28 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(path.stem, name),
             dictionary=str(found.dictionary) if found.dictionary else None,
-            collect=f"{companions.__name__}:collect",
+            collect="fuzzfarm.targets.pyharness.seeds:collect",
         ),
         described=Described(
             project=main,
-            settings={"path": str(path), "module": module, **found.settings()},
-            limits=found.limits(),
+            settings={"path": str(path), "module": module, **found.settings(), **_reading(sources)},
+            limits=found.limits() | injection.limits_of(options),
             folders=folders,
             files=tuple(map(str, files)),
             on_demand=True,
         ),
     )
+
+
+def _reading(sources: list[source.Source]) -> dict[str, object]:
+    """Return the settings that describe how a harness reads its input."""
+    names = {name for it in sources for name in it.names}
+    return {
+        "head_bytes": int(any(name.startswith(_TEXT_READERS) for name in names)),
+        "reads_numbers": not names.isdisjoint(("ConsumeIntInRange", "PickValueInList")),
+        "has_mutator": "custom_mutator" in names,
+        "entry": next((it.entry for it in sources), ""),
+    }
 
 
 def _tested(imports: list[str], helpers: set[str]) -> list[str]:

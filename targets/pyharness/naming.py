@@ -7,6 +7,7 @@ import pathlib
 import re
 from typing import Final
 
+from fuzzfarm.targets.discovery.hypothesis_files import is_foreign, is_test
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.pyharness.source import is_harness
 from fuzzfarm.targets.support.errors import FarmError
@@ -15,7 +16,6 @@ from fuzzfarm.targets.toolkit import companions
 
 _PINNED: Final = re.compile(r"(.+)@([\w.-]+)==([\w.!+-]+)")
 _OPTIONS: Final = (*companions.FLAGS, "root", "no-detect")
-_FOREIGN: Final = frozenset(("node_modules", "site-packages", "build", "dist", "__pycache__"))
 
 
 def recognize(text: str, options: Options) -> list[str]:
@@ -27,10 +27,8 @@ def recognize(text: str, options: Options) -> list[str]:
     path, version = pathlib.Path(text), ""
     if not os.path.lexists(text) and (pinned := _PINNED.fullmatch(text)):
         path, version, own["package"] = pathlib.Path(pinned[1]), f"=={pinned[3]}", [pinned[2]]
-    if os.path.isdir(path):  # noqa: PTH112 - pathlib raises an error for a very long text
-        files = harnesses_in(path)
-    else:
-        files = [path] if is_harness(path) else []
+    is_folder = os.path.isdir(path)  # noqa: PTH112 - pathlib raises an error for a very long text
+    files = harnesses_in(path) if is_folder else filter(_is_harness, [path])
     return [f"pyharness:atheris@file://{with_options(portable(it), own)}{version}" for it in files]
 
 
@@ -38,18 +36,19 @@ def harnesses_in(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the atheris harnesses below a folder, except for those of installed packages."""
     found: list[pathlib.Path] = []
     for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not _is_foreign(pathlib.Path(parent, name))]
+        folders[:] = [name for name in folders if not is_foreign(pathlib.Path(parent, name))]
         files = (pathlib.Path(parent, name) for name in names if name.endswith(".py"))
         found += filter(_is_harness_or_broken, files)
     return sorted(found)
 
 
+def _is_harness(path: pathlib.Path) -> bool:
+    """Return whether a file is a harness. A file of Hypothesis tests runs as a suite instead."""
+    return is_harness(path) and not is_test(path)
+
+
 def _is_harness_or_broken(path: pathlib.Path) -> bool:
     try:
-        return is_harness(path)
+        return _is_harness(path)
     except FarmError:  # its job reports the error, and the others still run
         return True
-
-
-def _is_foreign(folder: pathlib.Path) -> bool:
-    return folder.name[0] == "." or folder.name in _FOREIGN or (folder / "pyvenv.cfg").exists()

@@ -15,6 +15,7 @@ from fuzzfarm.targets.support.errors import FarmError, one_line
 
 MOST_BYTES: Final = 1 << 20
 """The size above which a file is assumed to hold data rather than a harness."""
+_NO_ENTRIES: Final = ("Consume", "Pick", "range", "append", "BytesIO", "StringIO")
 _FLAG: Final = re.compile(r"-([a-z_]+)=(\S+)")
 
 
@@ -25,9 +26,11 @@ class Source:
     imports: tuple[str, ...]
     """The imported modules, starting with the one that the file most likely tests."""
     names: frozenset[str]
-    """The names and attributes that the code uses."""
+    """The names, attributes and keywords that the code uses."""
     flags: tuple[tuple[str, str], ...]
     """The libFuzzer flags that occur as string literals, each with its value."""
+    entry: str
+    """The name of the first function that receives a provided value, or "" if none is evident."""
     calls_at_top: bool
     """Whether the file does something when it is run, other than to define and to import."""
 
@@ -41,6 +44,8 @@ def read(path: pathlib.Path) -> Source:
     for node in ast.walk(tree):
         if isinstance(node, ast.Name | ast.Attribute):
             uses[node.id if isinstance(node, ast.Name) else node.attr] += 1
+        elif isinstance(node, ast.keyword) and node.arg:
+            uses[node.arg] += 1
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             flags += [(it[1], it[2]) for it in [_FLAG.fullmatch(node.value)] if it]
     marked = {name for block in _instrumented_blocks(tree) for name, _ in _imports(block)}
@@ -48,7 +53,9 @@ def read(path: pathlib.Path) -> Source:
     for name, bound in _imports(tree):
         counts[name] += uses[bound]
     imports = sorted(counts, key=lambda name: (name not in marked, -counts[name]))
-    return Source(tuple(imports), frozenset(uses), tuple(flags), any(map(_calls, tree.body)))
+    return Source(
+        tuple(imports), frozenset(uses), tuple(flags), _entry(tree), any(map(_calls, tree.body))
+    )
 
 
 def parse(path: pathlib.Path) -> ast.Module:
@@ -119,6 +126,15 @@ def _calls(statement: ast.stmt) -> bool:
         return any(isinstance(node, ast.Call) for node in ast.walk(statement))
     inner = (*getattr(statement, "body", ()), *getattr(statement, "orelse", ()))
     return any(map(_calls, inner))
+
+
+def _entry(tree: ast.Module) -> str:
+    calls = [node for node in ast.walk(tree) if isinstance(node, ast.Call) and node.args]
+    for call in sorted(calls, key=lambda node: node.lineno):
+        name = getattr(call.func, "id", getattr(call.func, "attr", ""))
+        if "Consume" in ast.unparse(call.args[0]) and not name.startswith(_NO_ENTRIES):
+            return name
+    return ""
 
 
 def _instrumented_blocks(tree: ast.Module) -> list[ast.With]:

@@ -122,7 +122,8 @@ def _holds_only_files(folder: pathlib.Path) -> bool:
 
 
 def _is_hidden(path: pathlib.PurePath) -> bool:
-    return any(part.startswith(".") or part == "__MACOSX" for part in path.parts)
+    names = (part for part in path.parts if part != "..")
+    return any(name.startswith(".") or name == "__MACOSX" for name in names)
 
 
 def _in_folder(folder: pathlib.Path, largest: int) -> Iterator[bytes]:

@@ -16,6 +16,8 @@ from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
 
 Run = Callable[[bytes, Any], object]
 
+LEN_CONTROL: Final = 10
+"""The default of `-len_control`. With libFuzzer's 100, inputs stay too short for whole words."""
 STEPPING_EVERY: Final = 3
 """The rarity of mutations that start from a rejected input: one call in this many."""
 RECENT_STONES: Final = 4
@@ -39,7 +41,11 @@ class HarnessSearch:
 
     def flags(self) -> list[str]:
         """Return the flags to append to libFuzzer's command line."""
-        flags = {**self._callback.flags, "max_len": self.max_len}
+        flags = {
+            "len_control": LEN_CONTROL,
+            **self._callback.flags,
+            "max_len": self.max_len,
+        }
         return [f"-{name}={flags[name]}" for name in companions.SEARCH_FLAGS if name in flags]
 
     def rejecting(self, run: Run, forget: Callable[[], None]) -> Run:
@@ -59,7 +65,7 @@ class HarnessSearch:
         return run_or_reject
 
     def mutator(self, usual: Seeded) -> Seeded:
-        """Return the harness's own mutator or else `usual`, at times applied to a rejected input."""
+        """Return the harness's mutator or else `usual`, at times applied to a rejected input."""
         own, stones = self._callback.mutator, self._stones
         mutate = usual if own is None else _checked(own)
 

@@ -1,0 +1,109 @@
+"""Applies the flags and corpus folders that users of libFuzzer give after a fuzz target."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import pathlib
+import shlex
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.errors import FarmError
+
+
+class Arguments(NamedTuple):
+    """The positional arguments of a run, divided into selections and corpus folders."""
+
+    selections: tuple[str, ...]
+    folders: tuple[pathlib.Path, ...]
+
+
+def divided(arguments: Sequence[str]) -> Arguments:
+    """Separate the corpus folders, which follow a fuzz target's file and hold no code to run.
+
+    Raise FarmError if an input file follows the target, which makes libFuzzer run just that file.
+    """
+    first, *rest = arguments or [""]
+    if not rest or not os.path.isfile(first) or _is_other(first):  # noqa: PTH113 - never raises
+        return Arguments(tuple(arguments), ())
+    selections, folders = [first], []
+    for text in rest:
+        path = pathlib.Path(text)
+        if not os.path.lexists(text) or not _is_other(text) or _has_tests(path):
+            selections.append(text)
+        elif path.is_dir():
+            folders.append(path)
+        else:
+            replay = shlex.join(["fuzz", "replay", text, first])
+            raise FarmError(
+                f"{text} is an input, not a corpus folder: to run it once, use {replay}"
+            )
+    return Arguments(tuple(selections), tuple(folders))
+
+
+def _is_other(text: str) -> bool:
+    """Return whether a path is neither a fuzz target nor a folder of fuzz targets."""
+    return selections_of(text) in ((text,), (suite_of(text),))
+
+
+def _has_tests(path: pathlib.Path) -> bool:
+    if not path.is_dir():
+        return path.suffix == ".py"
+    return any(next(path.rglob(name), None) for name in ("test_*.py", "*_test.py"))
+
+
+def options_of(flags: Sequence[str]) -> dict[str, list[str]]:
+    """Return the values of `--libfuzzer` by flag. Raise FarmError if one is invalid."""
+    if not flags:
+        return {}
+    from fuzzfarm.targets.toolkit import companions
+
+    options = {}
+    for text in flags:
+        name, _, value = text.lstrip("-").partition("=")
+        if name not in companions.FLAGS:
+            raise FarmError(
+                f"--libfuzzer {text}: give NAME=VALUE for one of {', '.join(companions.FLAGS)}"
+            )
+        if name != "dict":
+            companions.number(name, value, "command line")
+        elif pathlib.Path(value).is_file():
+            value = user_code.portable(pathlib.Path(value))
+        else:
+            raise FarmError(f"-dict={value}: there is no such file: name a libFuzzer dictionary")
+        options[name] = [value]
+    return options
+
+
+def require_use(flags: Sequence[str], jobs: Sequence[Job]) -> None:
+    """Raise FarmError if there are flags, but no job to which they apply."""
+    subjects = (job.selected.subject.described for job in jobs)
+    if flags and not any(it is not None and "flags" in it.settings for it in subjects):
+        raise FarmError(
+            f"-{flags[0].lstrip('-')} applies only to a harness that is named by its path: "
+            "leave it out, or name one, as in fuzz run fuzz/fuzz_parse.py"
+        )
+
+
+def write_back(home: Home, job: Job, folder: pathlib.Path) -> None:
+    """Add a job's corpus to the user's folder, with libFuzzer's file names. Nothing is removed."""
+    try:
+        present = {_name(path.read_bytes()) for path in folder.rglob("*") if path.is_file()}
+        for path in home.corpus(job.selected.found.name, job.corpus).glob("?" * 64):
+            data = path.read_bytes()
+            if _name(data) not in present:
+                write_atomic(folder / _name(data), data)
+    except OSError as error:
+        raise FarmError(
+            f"new inputs cannot be added to {folder}: {error.strerror}; they are in {home.root}. "
+            "Use --seeds DIR for a folder that must only be read"
+        ) from error
+
+
+def _name(data: bytes) -> str:
+    return hashlib.sha1(data, usedforsecurity=False).hexdigest()
