@@ -1,0 +1,1 @@
+"""`fuzz bench harnesses`: fuzzfarm and plain atheris on unchanged harnesses, at equal CPU time."""

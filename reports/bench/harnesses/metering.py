@@ -1,0 +1,206 @@
+"""Runs a command until its whole process tree has used a given amount of CPU time.
+
+The calling process adopts orphans, and counts and finally kills all of its own descendants. It must
+therefore be a process that runs one command at a time and has no other children.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import ctypes
+import dataclasses
+import os
+import pathlib
+import resource
+import select
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.workers import limits
+
+POLL_S: Final = 0.2
+"""The longest wall time between two measurements."""
+IDLE_S: Final = 60.0
+"""The wall time after which a command that uses almost no CPU time is stopped."""
+_PROGRESS_S: Final = 1.0
+"""The CPU time that a command must use in `IDLE_S` to count as working."""
+_PR_SET_CHILD_SUBREAPER: Final = 36
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Command:
+    """A command, and the way to observe and stop it."""
+
+    arguments: Sequence[str]
+    folder: pathlib.Path
+    variables: Mapping[str, str]
+    ready: bytes | None = None
+    """The text in its output that marks the first execution."""
+    stop: Sequence[tuple[signal.Signals, float]] = ()
+    """The signals that stop it, each with the wall seconds to wait before the next one."""
+    reads_stdout: bool = False
+    """Whether stdout is read along with stderr. Otherwise it is discarded."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Metered:
+    """The CPU seconds of a command's process tree, in total and until its first execution."""
+
+    cpu_s: float
+    start_s: float | None
+    stopped: bool
+    """Whether it had to be stopped. Otherwise it exited by itself."""
+    exit_code: int
+
+
+def run(
+    command: Command, budget: Callable[[float | None], float], read: Callable[[bytes], None]
+) -> Metered:
+    """Run a command, pass each line of its output to `read`, and stop it at its budget.
+
+    `budget` returns the CPU seconds allowed, given the start-up time if it is known yet.
+    """
+    ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    before_s = _reaped_s()
+    with _started(command) as (child, pipe):
+        output = _Output(pipe, command.ready, read, before_s)
+        stopped = _wait_for_budget(child, output, budget)
+        for number, patience_s in command.stop:
+            child.send_signal(number)
+            end_s = time.monotonic() + patience_s
+            while child.poll() is None and time.monotonic() < end_s:
+                output.read_for(0.02)
+        _kill_all(child)
+        output.drain()
+    return Metered(_reaped_s() - before_s, output.start_s, stopped, child.returncode)
+
+
+class _Output:
+    """The reader of a command's output, which notes the CPU time at the first execution."""
+
+    def __init__(
+        self, pipe: int, ready: bytes | None, read: Callable[[bytes], None], before_s: float
+    ) -> None:
+        self._pipe, self._ready, self._read, self._before_s = pipe, ready, read, before_s
+        self._rest = b""
+        self._is_open = True
+        self.start_s: float | None = None
+
+    def cpu_s(self) -> float:
+        """Return the CPU seconds that the command's processes have used so far."""
+        return _reaped_s() - self._before_s + sum(_descendants().values())
+
+    def read_for(self, seconds: float) -> None:
+        """Read for this long, or only briefly once the output has ended."""
+        end_s = time.monotonic() + seconds
+        while self._is_open and (left_s := end_s - time.monotonic()) > 0:
+            self._read_once(left_s)
+        if not self._is_open:
+            time.sleep(min(seconds, 0.02))
+
+    def drain(self) -> None:
+        """Read what the ended command has left in the pipe."""
+        while self._is_open and self._read_once(0):
+            pass
+
+    def _read_once(self, wait_s: float) -> bool:
+        if not select.select([self._pipe], [], [], wait_s)[0]:
+            return False
+        chunk = os.read(self._pipe, 1 << 16)
+        self._is_open = bool(chunk)
+        *lines, self._rest = (self._rest + (chunk or b"\n")).split(b"\n")
+        for line in lines:
+            if self.start_s is None and self._ready and self._ready in line:
+                self.start_s = self.cpu_s()
+            self._read(line)
+        return True
+
+
+def _wait_for_budget(
+    child: subprocess.Popen[bytes], output: _Output, budget: Callable[[float | None], float]
+) -> bool:
+    """Wait until the command exits, and return False, or until it has to be stopped."""
+    marked_cpu_s, marked_s = 0.0, time.monotonic()
+    while child.poll() is None:
+        used_s = output.cpu_s()
+        if used_s >= marked_cpu_s + _PROGRESS_S:
+            marked_cpu_s, marked_s = used_s, time.monotonic()
+        left_s = budget(output.start_s) - used_s
+        if left_s <= 0 or time.monotonic() - marked_s > IDLE_S:
+            return True
+        output.read_for(max(0.01, min(POLL_S, left_s / 2)))
+    return False
+
+
+@contextlib.contextmanager
+def _started(command: Command) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
+    """Start a command, and provide it with the descriptor of its output."""
+    ours, theirs = os.pipe()
+    try:
+        try:
+            child = subprocess.Popen(
+                command.arguments,
+                stdin=subprocess.DEVNULL,
+                stdout=theirs if command.reads_stdout else subprocess.DEVNULL,
+                stderr=theirs,
+                cwd=command.folder,
+                env=command.variables,
+                process_group=0,
+                preexec_fn=_prepare_child,  # noqa: PLW1509 - the calling process has one thread
+            )
+        finally:
+            os.close(theirs)
+        try:
+            yield child, ours
+        finally:
+            _kill_all(child)
+    finally:
+        os.close(ours)
+
+
+def _prepare_child() -> None:
+    limits.die_with_parent()
+    limits.no_core_file()
+    # A shell ignores SIGINT for background commands, and that would be inherited.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
+def _kill_all(child: subprocess.Popen[bytes]) -> None:
+    """Kill and reap all descendants, so that their CPU time is added to `_reaped_s`."""
+    child.kill()
+    child.wait()
+    while found := _descendants():
+        for pid in found:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(ChildProcessError):
+            os.wait()
+
+
+def _reaped_s() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def _descendants() -> dict[int, float]:
+    """Return the CPU seconds of each descendant, including the children that it has reaped."""
+    children: dict[int, dict[int, float]] = collections.defaultdict(dict)
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
+        try:
+            fields = (path / "stat").read_bytes().rpartition(b")")[2].split()
+        except OSError:  # the process has exited
+            continue
+        if fields:
+            ticks = sum(map(int, fields[11:15]))
+            children[int(fields[1])][int(path.name)] = ticks / os.sysconf("SC_CLK_TCK")
+    found: dict[int, float] = {}
+    parents = [os.getpid()]
+    while parents:
+        direct = children.pop(parents.pop(), {})
+        found.update(direct)
+        parents.extend(direct)
+    return found
