@@ -109,6 +109,17 @@ def test_the_referee_counts_branches_and_groups_crashes(tmp_path: Path) -> None:
     assert judged.unconfirmed == 1
 
 
+def test_the_referee_counts_installed_packages_and_the_standard_library(tmp_path: Path) -> None:
+    text = (
+        "import atheris, shlex\nfrom packaging.requirements import Requirement\n"
+        "atheris.Setup([], lambda data: Requirement(*shlex.split(data.decode())))\natheris.Fuzz()"
+    )
+    output = Output(Side(executions=1), files(tmp_path / "corpus", b"a[b]>=1"))
+    judged = apart(trials.judged, harness(tmp_path, text), output, [], tmp_path / "referee")
+    assert judged.branches > 10
+    assert judged.stdlib_branches > 10
+
+
 def test_atheris_goes_on_without_a_crashing_seed(tmp_path: Path) -> None:
     seeds = files(tmp_path / "seeds", b"index", b"fine")
     command = [str(harness(tmp_path))]

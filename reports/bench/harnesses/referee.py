@@ -119,7 +119,11 @@ def _branches(
 
     # Both tools start with the empty input, and neither has to store it.
     inputs = sorted({b"", *(path.read_bytes() for path in corpus)})
-    measured = coverage.Coverage(data_file=None, branch=True, cover_pylib=True, config_file=False)
+    # Without `include`, coverage.py leaves out installed packages and the standard library.
+    own = [__file__, str(pathlib.Path(coverage.__file__).with_name("*"))]
+    measured = coverage.Coverage(
+        data_file=None, branch=True, include=["*"], omit=own, config_file=False
+    )
     # A pragma in the code under test must not hide a branch.
     for option in ("report:exclude_lines", "report:partial_branches"):
         measured.set_option(option, [])
@@ -138,7 +142,7 @@ def _branches(
             _limit_time(0, 0)
     limits.lift_memory_limit()
     counts = {"branches": 0, "stdlib_branches": 0}
-    files = sorted(measured.get_data().measured_files() - {__file__})
+    files = sorted(measured.get_data().measured_files())
     report = folder / "coverage.json"
     with contextlib.suppress(coverage.exceptions.NoDataError):
         if files:
