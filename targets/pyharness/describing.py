@@ -19,7 +19,6 @@ _TOOLS: Final = frozenset(
     ("atheris", "atheris_libprotobuf_mutator", "hypothesis", "pytest", "mock", "coverage", "six")
 )
 """Packages that a harness uses for its own work."""
-_TEXT_READERS: Final = ("ConsumeUnicode", "ConsumeString")
 _PLUMBING: Final = frozenset(
     """__future__ builtins collections contextlib dataclasses enum faulthandler functools hashlib
     importlib io itertools logging os pathlib random shutil signal string sys tempfile threading
@@ -81,7 +80,7 @@ def _reading(sources: list[source.Source]) -> dict[str, object]:
     """Return the settings that describe how a harness reads its input."""
     names = {name for it in sources for name in it.names}
     return {
-        "head_bytes": int(any(name.startswith(_TEXT_READERS) for name in names)),
+        "head_bytes": next((it.head_bytes for it in sources if it.head_bytes), 0),
         "reads_numbers": not names.isdisjoint(("ConsumeIntInRange", "PickValueInList")),
         "has_mutator": "custom_mutator" in names,
         "entry": next((it.entry for it in sources), ""),

@@ -21,7 +21,7 @@ LONG: Final = b"\xff\xff"
 
 
 def collect(subject: Subject) -> Iterator[bytes]:
-    """Yield the harness's seeds as they are, and each text also in the form that it reads."""
+    """Yield the harness's seeds as they are, and also in the form in which it reads text."""
     described = subject.described
     if described is None:
         return
@@ -31,8 +31,7 @@ def collect(subject: Subject) -> Iterator[bytes]:
     if settings["has_mutator"]:  # the harness may rely on a format that only its mutator writes
         return
     head, tail = ASCII * settings["head_bytes"], LONG * settings["reads_numbers"]
-    texts = [data for data in own if data.isascii()] if head else []
-    for text in (*texts[:MOST_EXAMPLES], *_examples(subject, described)):
+    for text in (*(own[:MOST_EXAMPLES] if head else ()), *_examples(subject, described)):
         yield head + text + tail
 
 

@@ -19,9 +19,10 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
+from fuzzfarm.harness.engines.atheris import libfuzzer_options
+from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
-from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
+from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
@@ -380,7 +381,7 @@ class Engine:
         settings = Settings(
             runs=self._runs,
             max_size=self._max_len,
-            patience=PATIENCE if self._grammar is None else 0,
+            patience=self._patience,
             words=dictionaries.read(self._dictionary()),
             own=self._loaded.own,
             mutator=self._mutator,
@@ -427,34 +428,17 @@ class Engine:
         return self._harness.mutator(usual) if self._harness else usual
 
     def _arguments(self) -> list[str]:
-        spec, check = self._spec, self._loaded.check
-        by_clock = not (spec.plain_mutations or spec.steady)
         arguments = [
-            "fuzzfarm",
-            f"-seed={spec.seed % 0xFFFFFFFF or 1}",
-            f"-max_len={check.max_size_bytes}",
-            f"-runs={self._runs}",
-            f"-timeout={NEVER}",
-            f"-report_slow_units={NEVER}",
-            "-rss_limit_mb=0",
-            "-close_fd_mask=2",
-            f"-reload={int(by_clock)}",
-            # An input that takes a hundred times as long as others must be mutated less often.
-            f"-entropic_scale_per_exec_time={int(by_clock)}",
-            f"-len_control={PATIENCE if self._grammar is None else 0}",
-            f"-artifact_prefix={spec.folder}/",
-            *NO_HANDLERS,
+            *libfuzzer_options.usual(self._spec, self._max_len, self._runs, self._patience),
             *(self._harness.flags() if self._harness else ()),
+            f"-dict={self._dictionary()}",
+            *(self._intake.options if self._intake else ()),
         ]
-        arguments.append(f"-dict={self._dictionary()}")
-        if self._intake is not None:
-            arguments += self._intake.options
-        if spec.steady:  # libFuzzer would read the seeds in arbitrary directory order
-            for folder in spec.seeds:
-                names = sorted(path.name for path in pathlib.Path(folder).iterdir())
-                arguments += seed_inputs(spec.folder, folder, names)
-            return [*arguments, spec.corpus]
-        return [*arguments, spec.corpus, *spec.seeds]
+        return ["fuzzfarm", *arguments, *libfuzzer_options.inputs(self._spec)]
+
+    @property
+    def _patience(self) -> int:
+        return PATIENCE if self._grammar is None else 0
 
 
 def _entries(path: str) -> str:
