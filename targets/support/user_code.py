@@ -29,7 +29,8 @@ def portable(path: pathlib.Path) -> str:
 
     A stored crash then replays from any folder of any clone.
     """
-    absolute, root = pathlib.Path(os.path.abspath(path)), project_root()  # noqa: PTH100 - keeps links
+    absolute = pathlib.Path(os.path.abspath(path))  # noqa: PTH100 - it keeps symbolic links
+    root = project_root()
     return str(absolute.relative_to(root) if absolute.is_relative_to(root) else absolute)
 
 

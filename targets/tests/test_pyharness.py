@@ -79,7 +79,8 @@ def test_text_seeds_reach_the_harness_after_the_values_that_it_reads_first(proje
     atheris = pytest.importorskip("atheris")
     code = """def feed(data):
         it = atheris.FuzzedDataProvider(data)
-        return it.ConsumeBool(), it.ConsumeInt(4), it.ConsumeString(it.ConsumeIntInRange(0, 4096))"""
+        return it.ConsumeBool(), it.ConsumeInt(4), it.ConsumeString(it.ConsumeIntInRange(0, 4096))
+    """
     (project / "fuzz/fuzz_x.py").write_text(HARNESS.format(code))
     (project / "fuzz/corpus").mkdir()
     (project / "fuzz/corpus/one").write_text("BEGIN:X")
