@@ -16,9 +16,11 @@ from fuzzfarm.targets.toolkit import companions, injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _TOOLS: Final = frozenset(
-    ("atheris", "atheris_libprotobuf_mutator", "hypothesis", "pytest", "mock", "coverage", "six")
+    ("atheris", "atheris_libprotobuf_mutator", "hypothesis", "pytest", "mock")
 )
 """Packages that a harness uses for its own work."""
+_SUPPLIERS: Final = frozenset(("dictgen", "numpy", "six", "werkzeug"))
+"""Packages that usually only build arguments, so any other one is more likely under test."""
 _PLUMBING: Final = frozenset(
     """__future__ builtins collections contextlib dataclasses enum faulthandler functools hashlib
     importlib io itertools logging os pathlib random shutil signal string sys tempfile threading
@@ -45,6 +47,9 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         files, sources = [path], []
     imports = [name for it in sources for name in it.imports]
     tested = _tested(imports, {file.stem for file in files[1:]})
+    tested.sort(
+        key=lambda top: (not any(_holds(it, top) for it in (root, root / "src")), top in _SUPPLIERS)
+    )
     module = _module_name(path, imports)
     given = companions.given_flags(options)
     if "dict" in given:
@@ -52,8 +57,8 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
     found = companions.of(path, dict(flag for it in sources for flag in it.flags), given)
     main = next(iter(tested), module).partition(".")[0]
     folders = (str(path.parent), *_checkout(root, tested))
-    is_local = main == module or any(_holds(pathlib.Path(it), main) for it in folders[:1])
-    package = None if is_local else user_code.distribution_of(main)
+    is_local = main == module or _holds(path.parent, main) or main in sys.stdlib_module_names
+    package = None if is_local else _distribution(main, imports)
     return Subject(
         adapter="fuzzfarm.targets.pyharness.capture:load",
         summary=f"the atheris harness {name}",
@@ -74,6 +79,15 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
             on_demand=True,
         ),
     )
+
+
+def _distribution(top: str, imports: list[str]) -> str | None:
+    """Return the distribution of a package. Several may share a namespace such as `google`."""
+    spec = importlib.machinery.PathFinder.find_spec(top)
+    if spec is not None and spec.origin is None:
+        below = (name.split(".") for name in imports if name.startswith(f"{top}."))
+        top = next(("/".join(parts[:3]) for parts in below), top)
+    return user_code.distribution_of(top)
 
 
 def _reading(sources: list[source.Source]) -> dict[str, object]:

@@ -60,16 +60,20 @@ def corpus_name(readable: str, identity: str) -> str:
 
 @functools.cache
 def distribution_of(module: str) -> str | None:
-    """Return the name of the installed distribution that provides a top-level module, if any."""
+    """Return the name of the installed distribution that provides a top-level module, if any.
+
+    For a module in a namespace package, give its path, such as `google/cloud/storage`.
+    """
     import importlib.metadata
 
-    def provides(found: importlib.metadata.Distribution) -> bool:
-        if module in (found.read_text("top_level.txt") or "").split():
+    def provides(found: importlib.metadata.Distribution, path: str) -> bool:
+        if path in (found.read_text("top_level.txt") or "").split():
             return True
-        paths = (f"\n{module}/", f"\n{module}.")
-        return any(path in f"\n{found.read_text('RECORD')}" for path in paths)
+        record = f"\n{found.read_text('RECORD')}"
+        return f"\n{path}/" in record or f"\n{path}." in record
 
     # Reading every distribution takes long, so one with the module's name is tried first.
     for found in importlib.metadata.distributions(name=module):
         return str(found.name)
-    return next((str(it.name) for it in importlib.metadata.distributions() if provides(it)), None)
+    names = (str(it.name) for it in importlib.metadata.distributions() if provides(it, module))
+    return min(names, default=None) if "/" in module else next(names, None)
