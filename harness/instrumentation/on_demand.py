@@ -10,12 +10,13 @@ in executions, so the same seed gives the same run.
 from __future__ import annotations
 
 import sys
+import threading
 from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, late_imports, preloaded, traced_counts
-from fuzzfarm.harness.instrumentation.code_words import file_of
+from fuzzfarm.harness.instrumentation.code_words import file_of, namespaces
 from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import sources
@@ -88,12 +89,16 @@ class Observer:
                 entered[frame.f_globals.get("__name__")] = frame.f_globals
 
         while True:
-            previous = sys.getprofile()
+            previous = sys.getprofile(), threading.getprofile()
+            threading.setprofile(profile)
             sys.setprofile(profile)
             try:
                 result = run(data, subject)
             finally:
-                sys.setprofile(previous)
+                sys.setprofile(previous[0])
+                threading.setprofile(previous[1])
+                if threading.active_count() > 1:  # a thread that was there before is not observed
+                    entered.update(it for it in namespaces() if self._own.covers(it[0]))
                 is_changed = self._instrument(entered)
             if not is_changed:
                 return result
@@ -101,7 +106,8 @@ class Observer:
 
     def _instrument(self, entered: dict[object, dict[str, Any]]) -> bool:
         """Instrument the new modules among these, and return whether there were any."""
-        new = {name: entered[name] for name in entered.keys() - self._decided if type(name) is str}
+        names = entered.keys() - self._decided
+        new = {name: entered[name] for name in names if type(name) is str}
         self._decided.update(new)
         wanted = [(name, new[name]) for name in sorted(new) if self._wants(name, new[name])]
         if wanted:

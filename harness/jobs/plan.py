@@ -50,6 +50,13 @@ class Job:
         return engine_of(self.selected.check)
 
     @property
+    def runs_in_parallel(self) -> bool:
+        """Whether the job may have several workers at a time."""
+        described = self.selected.subject.described
+        is_shareable = described is None or described.runs_in_parallel
+        return is_shareable and self.engine.capabilities.runs_in_parallel
+
+    @property
     def setting(self) -> Setting:
         """The argument from which an engine builds a worker program for this job."""
         return Setting(self.selected, self.environment.python)
@@ -180,7 +187,7 @@ def make_jobs(
     jobs = [
         dataclasses.replace(job, lane=lane + 1)
         for job in single
-        for lane in range(lanes if job.engine.capabilities.runs_in_parallel else 1)
+        for lane in range(lanes if job.runs_in_parallel else 1)
     ]
     return jobs, missing
 

@@ -132,6 +132,24 @@ def test_the_standard_library_is_instrumented_when_it_executes(farm):
     assert farm.said("JobFinished")[0]["edges"] < 10
 
 
+def test_code_in_a_thread_is_instrumented_and_a_fixed_port_gets_one_worker(farm):
+    code = """
+    import socket, shelf
+    from concurrent.futures import ThreadPoolExecutor
+
+    def feed(data):
+        with socket.create_server(("127.0.0.1", 0)):
+            POOL.submit(shelf.read, data.decode("latin-1")).exception()
+
+    POOL = ThreadPoolExecutor(1)
+    POOL.submit(int).result()
+    """
+    assert farm.fuzz("run", harness(farm, code), *QUICK, "2000").code == 0
+    assert any(data.startswith(b"open:") for data in corpus(farm))
+    farm.fuzz("run", "fuzz", "--jobs", "2", "--seconds", "3")
+    assert len(farm.said("RunStarted")[0]["jobs"]) == 1
+
+
 def test_rejected_inputs_guide_the_search_but_stay_out_of_the_corpus(farm):
     code = """
     def feed(data):

@@ -1,6 +1,7 @@
 """Your own atheris harnesses, unchanged: `fuzz run fuzz/fuzz_parse.py`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import Permissions
 
 TARGET = Target(
     subjects={
@@ -17,4 +18,6 @@ TARGET = Target(
             "the harness's callback raises no exception",
         ),
     },
+    # Many harnesses write each input to a fixed file in /tmp.
+    permissions=Permissions(system_folders=True),
 )

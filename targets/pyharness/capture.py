@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import importlib
 import pathlib
 import sys
+import time
 import traceback
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.targets.pyharness import provided_values, source, suspending
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.toolkit import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
+
+PORT_ATTEMPTS: Final = 300
+PORT_PAUSE_S: Final = 0.003
 
 
 def load(settings: Mapping[str, Any]) -> Callback:
@@ -66,7 +71,16 @@ def _rename(module: types.ModuleType, name: str) -> None:
 
 def check(data: bytes, harness: Callback) -> object:
     """Call the harness's callback, and return its result."""
-    return harness.function(data)
+    attempts = PORT_ATTEMPTS
+    while True:
+        try:
+            return harness.function(data)
+        except OSError as error:
+            # A replay and a worker of a harness with a fixed port have to take turns.
+            attempts -= 1
+            if error.errno != errno.EADDRINUSE or not attempts:
+                raise
+        time.sleep(PORT_PAUSE_S)
 
 
 class _Recorder:

@@ -76,6 +76,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
             limits=found.limits() | injection.limits_of(options),
             folders=folders,
             files=tuple(map(str, files)),
+            runs_in_parallel=not any(it.is_exclusive for it in sources),
             on_demand=True,
         ),
     )

@@ -12,6 +12,7 @@ from fuzzfarm.targets.toolkit import notes
 
 MOST: Final = 60
 """The number of values that are shown for one input."""
+_LARGE: Final[dict[object, str]] = {sys.maxsize: "sys.maxsize", 2**64 - 1: "ALL_REMAINING"}
 
 
 def show_in_replays(atheris: Any) -> None:
@@ -35,11 +36,7 @@ def _noting(
         value = method(provider, *arguments, **keywords)
         count = next(calls)
         if count <= MOST:
-            numbers = (
-                "sys.maxsize" if it == sys.maxsize else str(it)
-                for it in arguments
-                if type(it) in (int, float)
-            )
+            numbers = (_LARGE.get(it, str(it)) for it in arguments if type(it) in (int, float))
             notes.note(f"{name}({', '.join(numbers)})", lambda: value)
         elif count == MOST + 1:
             notes.note("further values", "not shown")

@@ -24,6 +24,7 @@ _HEAD_READERS: Final = {
     "ConsumeRegularFloat": 9,
 }
 """The provider's methods that read a fixed number of bytes at the start. Ranges read at the end."""
+_SERVERS: Final = frozenset(("bind", "create_server", "serve_forever", "make_server"))
 _FLAG: Final = re.compile(r"-([a-z_]+)=(\S+)")
 
 
@@ -41,6 +42,8 @@ class Source:
     """The name of the first function that receives a provided value, or "" if none is evident."""
     head_bytes: int
     """The number of bytes at the start of an input that precede the provider's first text."""
+    is_exclusive: bool
+    """Whether the code opens a port or names a file in /tmp, which two processes cannot share."""
     calls_at_top: bool
     """Whether the file does something when it is run, other than to define and to import."""
 
@@ -50,7 +53,7 @@ def read(path: pathlib.Path) -> Source:
     """Return the facts about a file. Raise FarmError if it is not valid Python."""
     tree = parse(path)
     uses = collections.Counter[str]()
-    flags = []
+    flags, has_fixed_file = [], False
     for node in ast.walk(tree):
         if isinstance(node, ast.Name | ast.Attribute):
             uses[node.id if isinstance(node, ast.Name) else node.attr] += 1
@@ -58,18 +61,20 @@ def read(path: pathlib.Path) -> Source:
             uses[node.arg] += 1
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             flags += [(it[1], it[2]) for it in [_FLAG.fullmatch(node.value)] if it]
+            has_fixed_file |= node.value.startswith(("/tmp/", "/var/tmp/", "/dev/shm/"))
     marked = {name for block in _instrumented_blocks(tree) for name, _ in _imports(block)}
     counts = collections.Counter[str]()
     for name, bound in _imports(tree):
         counts[name] += uses[bound]
     imports = sorted(counts, key=lambda name: (name not in marked, -counts[name]))
     return Source(
-        tuple(imports),
-        frozenset(uses),
-        tuple(flags),
-        _entry(tree),
-        _head_bytes(tree),
-        any(map(_calls, tree.body)),
+        imports=tuple(imports),
+        names=frozenset(uses),
+        flags=tuple(flags),
+        entry=_entry(tree),
+        head_bytes=_head_bytes(tree),
+        is_exclusive=has_fixed_file or not _SERVERS.isdisjoint(uses),
+        calls_at_top=any(map(_calls, tree.body)),
     )
 
 

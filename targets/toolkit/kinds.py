@@ -93,6 +93,8 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    runs_in_parallel: bool = True
+    """Whether several workers can run the code at once, which a fixed port would prevent."""
     on_demand: bool = False
     """Whether each module is instrumented when it first executes, in any package."""
 
