@@ -19,9 +19,12 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
-from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
+from fuzzfarm.harness.engines.atheris import libfuzzer_options
+from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
+from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
+from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
+from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
     code_words,
@@ -44,6 +47,7 @@ from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks, vocabulary
+from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 Run = Callable[[bytes, Any], object]
@@ -74,7 +78,10 @@ class Engine:
         self._channel = channel
         self._loaded = loaded
         self._folder = pathlib.Path(spec.folder)
-        most = MAX_RECENT_BYTES // max(loaded.check.max_size_bytes, 1)
+        is_harness = isinstance(loaded.adapter, Callback)
+        self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
+        self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
+        most = MAX_RECENT_BYTES // self._max_len
         self._recent = collections.deque[bytes](maxlen=min(max(most, 16), 1000))
         self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
@@ -169,6 +176,8 @@ class Engine:
 
     def _usual(self) -> Run:
         plain, deadly = self._loaded.run, frozenset(self._spec.deadly)
+        if self._harness is not None:
+            plain = self._harness.rejecting(plain, self._forget)
         if not deadly:
             return plain
 
@@ -177,6 +186,12 @@ class Engine:
             return None if known else plain(data, subject)
 
         return passing_over
+
+    def _forget(self) -> None:
+        """Drop the coverage of an input that the harness has rejected."""
+        self._has_coverage = True
+        if self._counters is not None:
+            self._counters.forget()
 
     def _keep(self, error: BaseException, data: bytes) -> None:
         lifecycle.refuse(error, self._channel)
@@ -354,6 +369,7 @@ class Engine:
 
         os.dup2(self._spec.stats_fd, 2)
         custom = {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
+        custom |= self._harness.setup_options() if self._harness else {}
         atheris.Setup(self._arguments(), self._execute, **custom)
         atheris.Fuzz()
 
@@ -364,8 +380,8 @@ class Engine:
         spec, intake = self._spec, self._intake
         settings = Settings(
             runs=self._runs,
-            max_size=self._loaded.check.max_size_bytes,
-            patience=PATIENCE if self._grammar is None else 0,
+            max_size=self._max_len,
+            patience=self._patience,
             words=dictionaries.read(self._dictionary()),
             own=self._loaded.own,
             mutator=self._mutator,
@@ -402,36 +418,27 @@ class Engine:
             return lambda data, max_size, _seed: bytewise(data, max_size)
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
-        return mixed(self._grammar, ways, bytewise)
+        usual = mixed(self._grammar, ways, bytewise)
+        described = self._loaded.subject.described
+        if described is not None and self._grammar is None:
+            head = described.settings.get("head_bytes", 0)
+            path = self._spec.dictionary
+            entries = dictionaries.read(pathlib.Path(path)) if path else ()
+            usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
+        return self._harness.mutator(usual) if self._harness else usual
 
     def _arguments(self) -> list[str]:
-        spec, check = self._spec, self._loaded.check
-        by_clock = not (spec.plain_mutations or spec.steady)
         arguments = [
-            "fuzzfarm",
-            f"-seed={spec.seed % 0xFFFFFFFF or 1}",
-            f"-max_len={check.max_size_bytes}",
-            f"-runs={self._runs}",
-            f"-timeout={NEVER}",
-            f"-report_slow_units={NEVER}",
-            "-rss_limit_mb=0",
-            "-close_fd_mask=2",
-            f"-reload={int(by_clock)}",
-            # An input that takes a hundred times as long as others must be mutated less often.
-            f"-entropic_scale_per_exec_time={int(by_clock)}",
-            f"-len_control={PATIENCE if self._grammar is None else 0}",
-            f"-artifact_prefix={spec.folder}/",
-            *NO_HANDLERS,
+            *libfuzzer_options.usual(self._spec, self._max_len, self._runs, self._patience),
+            *(self._harness.flags() if self._harness else ()),
+            f"-dict={self._dictionary()}",
+            *(self._intake.options if self._intake else ()),
         ]
-        arguments.append(f"-dict={self._dictionary()}")
-        if self._intake is not None:
-            arguments += self._intake.options
-        if spec.steady:  # libFuzzer would read the seeds in arbitrary directory order
-            for folder in spec.seeds:
-                names = sorted(path.name for path in pathlib.Path(folder).iterdir())
-                arguments += seed_inputs(spec.folder, folder, names)
-            return [*arguments, spec.corpus]
-        return [*arguments, spec.corpus, *spec.seeds]
+        return ["fuzzfarm", *arguments, *libfuzzer_options.inputs(self._spec)]
+
+    @property
+    def _patience(self) -> int:
+        return PATIENCE if self._grammar is None else 0
 
 
 def _entries(path: str) -> str:
