@@ -1,10 +1,10 @@
 name: fuzzfarm
-description: Fuzz your targets and Hypothesis tests, and keep the corpus and the crashes between runs.
+description: Fuzz your harnesses, functions, targets and Hypothesis tests, and keep the corpus and the crashes between runs.
 branding: {icon: search, color: green}
 
 inputs:
   select:
-    description: Select the targets or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project.
+    description: Select the targets, harnesses, functions or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project.
     default: ""
   mode:
     description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `merge` combines the results of a job matrix, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and `hunt` otherwise."

@@ -6,7 +6,10 @@ import click
 
 from fuzzfarm.harness.subcommands import Verbs, python_option
 
-VERBS = ("list", "run", "gate", "replay", "new", "coverage", "corpus", "clean", "doctor")
+VERBS = (
+    *("list", "suggest", "run", "gate", "replay", "new"),
+    *("coverage", "corpus", "clean", "doctor"),
+)
 OFFERS = "fuzzfarm.verbs"
 """The entry-point group through which other packages add subcommands to `fuzz`."""
 

@@ -26,7 +26,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.planning import Plan, selected
+from fuzzfarm.harness.runs.planning import Plan, optional, selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -95,8 +95,8 @@ def command(**given: Any) -> int:
     then run their seeds, their corpus and a fixed number of new executions. The same files give the
     same result on any machine.
 
-    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
-    default is all targets and Hypothesis tests of the project.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
+    The default is all targets, harnesses, functions and Hypothesis tests of the project.
 
     Exits with code 1 only for a new or regressed crash that reproduces in clean processes.
     """
@@ -123,6 +123,7 @@ def command(**given: Any) -> int:
             executions=arguments.executions,
             steady=True,
             resting=_unaffected(jobs, choices),
+            optional=frozenset() if arguments.selections else optional(jobs),
         )
         listeners = _sinks(arguments.as_json, arguments.junit)
         return execute(Plan(store, jobs, options), listeners, _opening_events(change, choices))

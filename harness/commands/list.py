@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from typing import Any
 
 import click
@@ -10,6 +11,7 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.support.errors import FarmError
 
 
 @click.command("list")
@@ -24,19 +26,52 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     test, shown as @SUBJECT).
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
-    '*@hiredis'. The default is to list everything.
+    '*@hiredis'. The default is to list everything, including the harnesses and functions of your
+    project.
     """
     from fuzzfarm.targets.discovery import registry
 
     known = registry.discover()
-    targets = [_record(found, shown) for found, shown in _shown(selections, known)]
     broken = [{"name": item.name, "error": str(item.error)} for item in known.broken]
+    code, others = _own_code(selections, broken)
+    shown = _shown(others, known) if others or not selections else []
+    targets = [_record(found, names) for found, names in shown]
     if as_json:
-        click.echo(json.dumps({"targets": targets, "broken": broken}, indent=2, ensure_ascii=False))
+        record = {"targets": targets, "project": code, "broken": broken}
+        click.echo(json.dumps(record, indent=2, ensure_ascii=False))
         return
-    click.echo("\n\n".join(_text(target) for target in targets))
+    rows = [f"  {it['kind']:8}  {it['command']}" for it in code]
+    own = ["\n".join(["your harnesses and functions", *rows])] if code else []
+    click.echo("\n\n".join([*map(_text, targets), *own]))
     for item in broken:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
+
+
+def _own_code(
+    selections: tuple[str, ...], broken: list[dict[str, str]]
+) -> tuple[list[dict[str, Any]], tuple[str, ...]]:
+    """Return the records of the selected harnesses and functions, and the other selections.
+
+    Without selections, these are the project's own, and an error in them is added to `broken`.
+    """
+    from fuzzfarm.targets.discovery import project_code
+
+    found = {text: project_code.named(text) for text in selections}
+    code = [own for group in found.values() for own in group]
+    try:
+        code += [] if selections else project_code.own_code(lambda it: click.echo(it, err=True))
+    except FarmError as error:
+        broken.append({"name": "pyproject.toml", "error": str(error)})
+    records = [
+        {
+            "name": own.name,
+            "kind": own.kind,
+            "selections": own.selections,
+            "command": shlex.join(["fuzz", "run", *own.arguments]),
+        }
+        for own in code
+    ]
+    return records, tuple(text for text in selections if not found[text])
 
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import pathlib
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -16,6 +17,7 @@ from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 _HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
@@ -55,7 +57,9 @@ class Changed:
 
 
 def name_of(selected: Selected) -> str:
-    """Return the name to report for a selection: its target, or the path of its tests."""
+    """Return the name to report for a selection: its target, tests, harness or function."""
+    if selected.subject.described is not None:
+        return split_options(spelled(selected.subject_name).argument)[0]
     if engine_of(selected.check).capabilities.tests_project:
         return spelled(selected.subject_name).argument
     return selected.found.name
@@ -72,8 +76,14 @@ def choose(
     if changed.for_all:
         return [Choice(name, runs=True, why=changed.for_all) for name in groups]
     paths = dict.fromkeys(path for one in selected for path in one.found.sys_path)
-    project = Project(changes.root, tuple(paths))
-    return [_choice(name, group, changed, project) for name, group in groups.items()]
+    # Harnesses in different folders may each have a helper module of the same name.
+    project_for = functools.cache(lambda folders: Project(changes.root, (*folders, *paths)))
+    choices = []
+    for name, group in groups.items():
+        described = group[0].subject.described
+        project = project_for(described.folders if described else ())
+        choices.append(_choice(name, group, changed, project))
+    return choices
 
 
 def sorted_out(changes: Changes, known: Collection[Found]) -> Changed:
@@ -119,12 +129,12 @@ def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
 def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Project) -> Choice:
     if not changed.count:
         return Choice(name, runs=False, why="nothing changed")
-    own = changed.owned.get(group[0].found.name, ())
+    own = (*changed.owned.get(group[0].found.name, ()), *_companions(group[0], changed))
     if own:
         return Choice(name, runs=True, why=f"its own data changed: {_listed(own)}")
     if changed.code or changed.data:
         modules = {*_modules(group), *(name for top in _WORKERS for name in project.below(top))}
-        reach = project.reach(modules, _tests(group, project))
+        reach = project.reach(modules, (*_tests(group, project), *_files(group, project)))
         touching = [file for file in changed.code if _is_imported(file, changed.root, reach)]
         touching += [
             file
@@ -140,6 +150,28 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
         "the changed file" if changed.count == 1 else f"any of the {changed.count} changed files"
     )
     return Choice(name, runs=False, why=f"it does not use {files}")
+
+
+def _companions(selected: Selected, changed: Changed) -> list[pathlib.Path]:
+    """Return the changed seeds, dictionary and options of a harness."""
+    subject = selected.subject
+    if subject.described is None:
+        return []
+    paths = [*subject.described.settings.get("seeds", ())]
+    paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
+    paths += (f"{file.removesuffix('.py')}.options" for file in subject.described.files)
+    own = [pathlib.Path(path).resolve() for path in paths]
+    root = changed.root.resolve()
+    return [
+        it for it in (*changed.data, *changed.code) if any(map((root / it).is_relative_to, own))
+    ]
+
+
+def _files(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
+    """Return the project's files that a harness or function is loaded from."""
+    described = (one.subject.described for one in group)
+    files = (pathlib.Path(file).resolve() for it in described if it for file in it.files)
+    return [file for file in files if project.is_own(file)]
 
 
 def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: Reach) -> bool:
@@ -170,6 +202,8 @@ def _modules(group: Sequence[Selected]) -> set[str]:
         argument = spelled(one.subject_name).argument
         parts: tuple[Any, ...] = (one.check, one.subject, one.check.inputs(one.subject))
         texts = [getattr(part, field.name) for part in parts for field in dataclasses.fields(part)]
+        if one.subject.described is not None:  # options such as `inverse` name further functions
+            texts += (text for values in split_options(argument)[1].values() for text in values)
         for text in (argument, *texts):
             module, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")
             if colon and all(word.isidentifier() for word in module.split(".")):

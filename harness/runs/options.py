@@ -56,5 +56,7 @@ class Options:
     """
     resting: frozenset[str] = frozenset()
     """The names of jobs that only replay their regression inputs."""
+    optional: frozenset[str] = frozenset()
+    """The names of jobs that nobody asked for, which are left out if they cannot be loaded."""
     fail_on: tuple[str, ...] = ("new", "regressed")
     """The kinds of crashes that result in exit code 1: `new`, `regressed` or `known`."""

@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import os
 import pathlib
+import sys
 import secrets
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
@@ -48,7 +49,7 @@ def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
 
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
-    selections = selected(tuple(request.selections), tuple(map(str, request.pytest)))
+    selections = selected(tuple(request.selections), tuple(map(str, request.pytest)), warn=warn)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
     seeds = tuple(map(pathlib.Path, request.seeds))
     for folder in seeds:
@@ -81,29 +82,44 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
         elsewhere=request.home is not None,
         scale=float(request.scale),
         executions=request.executions,
+        optional=frozenset() if request.selections or request.pytest else optional(jobs),
         fail_on=tuple(request.fail_on),
     )
     return Plan(home, jobs, options)
 
 
 def selected(
-    selections: tuple[str, ...], suites: tuple[str, ...], options: CodeOptions | None = None
+    selections: tuple[str, ...],
+    suites: tuple[str, ...],
+    options: CodeOptions | None = None,
+    warn: Callable[[str], object] = lambda line: print(line, file=sys.stderr),
 ) -> tuple[str, ...]:
-    """Return the given selections, or else all targets and tests of the project.
+    """Return the given selections, or else all targets, harnesses, functions and tests of the
+    project.
 
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        selections = own_targets(discover())
+        from fuzzfarm.targets.discovery.project_code import own_code
+
+        code = (text for own in own_code(warn, options) for text in own.selections)
+        selections = (*own_targets(discover()), *code)
         suites = own_tests()
     if not selections and not suites:
         raise FarmError(
             "nothing is selected, and this project has no targets: name a built-in target (fuzz "
-            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), or create a target "
-            "with fuzz new NAME"
+            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), find functions to "
+            "fuzz with fuzz suggest, or create a target with fuzz new NAME"
         )
     named = (one for text in selections for one in selections_of(text, options))
     return (*named, *map(suite_of, suites))
+
+
+def optional(jobs: Sequence[Job]) -> frozenset[str]:
+    """Return the names of the default jobs that run harnesses which the settings do not name."""
+    from fuzzfarm.targets.discovery.project_code import is_discovered
+
+    return frozenset(job.name for job in jobs if is_discovered(job.selected))
 
 
 def seed_of(given: int | str | None) -> int:

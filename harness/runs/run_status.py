@@ -30,7 +30,8 @@ def exit_code(
     After an internal or system error, it is the code of that error. Otherwise the first rule that
     applies decides: 1 if there are `crashes`; 3 if a gate timed out; the code of a job that cannot
     run; 130 after an interruption; 3 if no job started or one failed the health check; and else 0.
-    Jobs that only replay regression inputs are not expected to start.
+    Jobs that only replay regression inputs are not expected to start. An optional job that cannot
+    be loaded counts only if there is no other.
     """
     if reason.startswith("broke"):
         return BROKEN
@@ -41,6 +42,7 @@ def exit_code(
     if reason == "late":
         return MissingError.exit_code
     jobs = list(jobs)
+    jobs = [it for it in jobs if not (it.is_optional and it.refused and not it.started)] or jobs
     refusals = [running.refused[1] for running in jobs if running.refused is not None]
     if refusals:
         return max(refusals)

@@ -83,6 +83,7 @@ class Running:
         self.started = False
         self.refused: tuple[str, int] | None = None
         self.over = self.rests = job.name in options.resting
+        self.is_optional = job.name in options.optional
         """Whether the job has nothing left to run."""
         self.worker: Worker | None = None
         self.ready = False

@@ -2,21 +2,25 @@
 automatically.
 
 The project's `[tool.fuzzfarm.nightly]` table selects what runs. Without the table, all of the
-project's targets and Hypothesis tests run.
+project's targets, harnesses, functions and Hypothesis tests run.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import math
 import pathlib
 import re
 import shlex
+import sys
 from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.reports.nightly.limits import MARGIN_MINUTES
-from fuzzfarm.targets.discovery.patterns import is_path, parse
+from fuzzfarm.targets.discovery.own_code import selections_of
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.project_code import named, own_code
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -88,26 +92,42 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     """Return the nightly jobs, with their time budgets multiplied by `scale`.
 
     Each target gets one job for all its fuzzing checks and one job for each suite. If the settings
-    have no `select`, one more job runs the project's Hypothesis tests.
+    have no `select`, each harness and function of the project gets a job, and one more job runs its
+    Hypothesis tests.
     """
     texts = config.select or own_targets(registry)
     tests = () if config.select else own_tests()
-    if not texts and not tests:
+    code = [] if config.select else own_code(lambda line: print(line, file=sys.stderr))
+    if not texts and not tests and not code:
         raise FarmError(
-            "there are no nightly jobs, because this project has no targets or Hypothesis tests:  "
-            f'create a target with `fuzz new NAME`, or set select = ["resp"] in [{TABLE}]'
+            "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
+            "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
+            f'set select = ["resp"] in [{TABLE}]'
         )
-    jobs: dict[str, Job] = {}
-    for text in texts:
-        for job in _of_text(text, registry, config.minutes * scale):
-            jobs.setdefault(job.name, job)
-    if tests:
-        jobs.setdefault("tests", Job("tests", tests, config.minutes * scale))
-    return list(jobs.values())
+    minutes = config.minutes * scale
+    jobs = [job for text in texts for job in _of_text(text, registry, minutes)]
+    jobs += (Job(_named(own.name), own.arguments, minutes) for own in code)
+    jobs += [Job("tests", tests, minutes)] if tests else []
+    return _unique(jobs)
+
+
+def _unique(jobs: Iterable[Job]) -> list[Job]:
+    """Leave out repeated jobs, and number different jobs whose names are equal."""
+    unique: dict[str, Job] = {}
+    for job in {job.select: job for job in jobs}.values():
+        names = (
+            f"{job.name}-{number}" if number > 1 else job.name for number in itertools.count(1)
+        )
+        name = next(name for name in names if name not in unique)
+        unique[name] = dataclasses.replace(job, name=name)
+    return list(unique.values())
 
 
 def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
-    if is_path(text):
+    if code := named(text):
+        yield from (Job(_named(own.name), own.arguments, minutes) for own in code)
+        return
+    if selections_of(text) != (text,):  # a path to tests
         yield Job(_named(text), (text,), minutes)
         return
     pattern = parse(text)

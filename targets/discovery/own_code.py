@@ -28,13 +28,19 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     """Return the selections that a command-line argument stands for."""
     if "://" in text or _names_target(text):
         return (text,)
+    found = recognized(text, options)
+    if not found and (is_path(text) or pathlib.Path(text).is_dir()):
+        return (suite_of(text),)
+    return found or (text,)
+
+
+def recognized(text: str, options: Options | None = None) -> tuple[str, ...]:
+    """Return the selections for a harness, a folder of harnesses or a function, or else none."""
     found: list[str] = []
     for reference in RECOGNIZERS:
         recognize: Recognizer = load(reference)
         found += recognize(text, options or {})
-    if not found and (is_path(text) or pathlib.Path(text).is_dir()):
-        return (suite_of(text),)
-    return tuple(found) or (text,)
+    return tuple(found)
 
 
 def suite_of(text: str) -> str:

@@ -21,14 +21,16 @@ _WORDS = {
 }
 
 
-def read(kind: type[T], table: object, where: str, **known: object) -> T:
+def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **known: object) -> T:
     """Return a TOML table as an instance of the dataclass `kind`.
 
-    `known` supplies the fields that do not come from the table. Raise FarmError, with a message
-    that begins with `where`, if the value is not a table, or has an unknown key, a missing key or a
-    value of the wrong type.
+    `known` supplies the fields that do not come from the table. With `dashes`, the keys have dashes
+    where the fields have underscores. Raise FarmError, with a message that begins with `where`, if
+    the value is not a table, or has an unknown key, a missing key or a value of the wrong type.
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
+    if dashes:
+        hints = {name.replace("_", "-"): hint for name, hint in hints.items()}
     if not isinstance(table, Mapping):
         raise FarmError(f"{where} must be a table with the keys {', '.join(hints)}")
     values: dict[str, Any] = dict(known)
@@ -40,7 +42,7 @@ def read(kind: type[T], table: object, where: str, **known: object) -> T:
             raise FarmError(
                 f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[key]]}"
             )
-        values[key] = found
+        values[key.replace("-", "_")] = found
     missing = [field.name for field in _needed(kind) if field.name not in values]
     if missing:
         raise FarmError(f"{where} lacks the key {missing[0]}: give a {_WORDS[hints[missing[0]]]}")

@@ -1,0 +1,140 @@
+"""Finds the harnesses and functions of a project, which run when nothing is selected."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.discovery.own_code import Options, recognized, selections_of, suite_of
+from fuzzfarm.targets.discovery.patterns import names_in
+from fuzzfarm.targets.discovery.project_functions import TABLE, entries_in
+from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS
+from fuzzfarm.targets.toolkit.references import load
+
+FINDERS: Final = (f"{BUILT_IN}.pyharness.naming:harnesses_in",)
+"""References to functions that take a folder and return the paths of the harnesses below it.
+
+One of `own_code.RECOGNIZERS` must accept each path.
+"""
+Warn = Callable[[str], object]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Own:
+    """One harness or function of the project."""
+
+    name: str
+    """The function's name, or the harness's path relative to the working directory."""
+    kind: str
+    """`function` or `harness`."""
+    selections: tuple[str, ...]
+    arguments: tuple[str, ...]
+    """The arguments with which `fuzz run` runs it alone."""
+
+
+def own_code(warn: Warn, options: Options | None = None) -> list[Own]:
+    """Return the harnesses and functions of the project around the working directory.
+
+    `options` override those in the settings. `warn` receives a line for each harness that was found
+    but is unusable. Raise FarmError if something that the settings name is unusable.
+    """
+    return [*own_harnesses(warn, options), *own_functions(options)]
+
+
+def own_functions(options: Options | None = None) -> list[Own]:
+    """Return the functions in the project's settings. Raise FarmError if one is unusable."""
+    project = find_project(pathlib.Path.cwd())
+    if project is None:
+        return []
+    file, table = project
+    found = []
+    for entry in entries_in(file, table):
+        name, own = entry.located(pathlib.Path(os.path.relpath(file.parent)))
+        given = {key: values for key, values in (options or {}).items() if values}
+        try:
+            selections = recognized(name, {**own, **given})
+            if not selections:
+                raise FarmError("it is no function: write MODULE:FUNCTION or FILE.py:FUNCTION")
+        except FarmError as error:
+            raise type(error)(f"{file}: {entry.name} in [[{TABLE}]]: {error}") from None
+        words = (word for key, values in own.items() for it in values for word in (f"--{key}", it))
+        found.append(Own(name, "function", selections, (name, *words)))
+    return found
+
+
+def named(text: str) -> list[Own]:
+    """Return the harnesses or the function that a command-line argument names, if any.
+
+    A function that is in the settings has the options that are given there.
+    """
+    if selections_of(text) in ((text,), (suite_of(text),)):
+        return []
+    if os.path.lexists(text):
+        return [_harness(path, None) for path in _at(pathlib.Path(text))]
+    configured = [own for own in own_functions() if own.name == text]
+    return configured or [Own(text, "function", recognized(text), (text,))]
+
+
+def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Return the harnesses of all kinds below a folder."""
+    return [path for reference in FINDERS for path in load(reference)(folder)]
+
+
+def is_discovered(item: Selected) -> bool:
+    """Return whether a default selection is a harness that the settings do not name."""
+    if item.subject.described is None:
+        return False
+    project = find_project(pathlib.Path.cwd())
+    functions = names_in(text for own in own_functions() for text in own.selections) or ()
+    return item.found.name not in functions and (project is None or "harnesses" not in project[1])
+
+
+def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
+    """Yield the harnesses that the settings name, or else the usable ones in the project."""
+    here = pathlib.Path.cwd().resolve()
+    project = find_project(here)
+    if project is not None and "harnesses" in project[1]:
+        yield from (_harness(path, options) for path in _named(*project))
+        return
+    if project is None and not any((here / name).exists() for name in ROOT_MARKERS):
+        return
+    for path in harnesses_below(project[0].parent if project else here):
+        try:
+            own = _harness(path, options)
+            select(own.selections, discover(names=names_in(own.selections)))
+        except FarmError as error:
+            warn(f"left out: {os.path.relpath(path)}: {error}")
+        else:
+            yield own
+
+
+def _harness(path: pathlib.Path, options: Options | None) -> Own:
+    name = os.path.relpath(path)
+    return Own(name, "harness", recognized(str(path), options), (name,))
+
+
+def _named(file: pathlib.Path, table: Mapping[str, Any]) -> Iterable[pathlib.Path]:
+    """Return the harnesses that the setting `harnesses` names, directly or by their folders."""
+    texts, where = table["harnesses"], f"{file}: tool.fuzzfarm.harnesses"
+    if not isinstance(texts, list) or not all(isinstance(text, str) and text for text in texts):
+        raise FarmError(f'{where} must be a list of files and folders, such as ["fuzz"]')
+    found: list[pathlib.Path] = []
+    for text in texts:
+        path = file.parent / text
+        if not recognized(str(path)):
+            problem = "holds no harness" if os.path.lexists(path) else "does not exist"
+            raise FarmError(f"{where}: {text} {problem}: correct the path, or remove it")
+        found += _at(path)
+    return dict.fromkeys(found)
+
+
+def _at(path: pathlib.Path) -> list[pathlib.Path]:
+    """Return the harnesses below a folder, or else the path, which is itself a harness."""
+    return (harnesses_below(path) if path.is_dir() else []) or [path]

@@ -1,0 +1,67 @@
+"""Adds functions to `pyproject.toml`. It only appends, so nothing that the user wrote changes."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import tomllib
+from collections.abc import Sequence
+
+from fuzzfarm.targets.discovery.project_functions import TABLE, Entry, entries_in
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
+
+
+def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
+    """Append a table for each function that the file lacks, and return their names.
+
+    A function whose table the user has commented out is not added again. Raise FarmError if the
+    file cannot be read or extended.
+    """
+    try:
+        data = file.read_bytes() if file.exists() else b""
+        text = text_of(data)
+        settings = tomllib.loads(text).get("tool", {}).get("fuzzfarm", {})
+    except (ValueError, OSError) as error:
+        raise FarmError(f"{file} cannot be read: {one_line(error)}: fix the file") from error
+    known = {entry.name.partition("@")[0] for entry in entries_in(file, settings)}
+    known.update(re.findall(r"""(?m)^[ \t]*#[# \t]*name *= *["']([^"'@]+)""", text))
+    new = [it for it in (_relative(it, file.parent) for it in entries) if it.name not in known]
+    if not new:
+        return []
+    tables = "\n".join("\n".join([f"[[{TABLE}]]", *_pairs(entry), ""]) for entry in new)
+    addition = ("" if not text else "\n" if text.endswith("\n") else "\n\n") + tables
+    try:
+        tomllib.loads(text + addition)
+    except tomllib.TOMLDecodeError:
+        inline = ", ".join(f"{{{', '.join(_pairs(entry))}}}" for entry in new)
+        raise FarmError(
+            f"{file} has its settings in an inline list or table, which [[{TABLE}]] cannot extend: "
+            f"add these to `functions` yourself: {inline}"
+        ) from None
+    encoding = encoding_of(data)
+    ending = "\r\n" if "\r\n".encode(encoding) in data else "\n"
+    try:
+        with file.open("ab") as output:
+            output.write(addition.replace("\n", ending).encode(encoding))
+    except OSError as error:
+        raise FarmError(f"{file} cannot be written: {error.strerror}: make it writable") from error
+    return [entry.name for entry in new]
+
+
+def _pairs(entry: Entry) -> list[str]:
+    values = entry.table().items()
+    return [f"{key} = {json.dumps(it[0], ensure_ascii=False)}" for key, it in values]
+
+
+def _relative(entry: Entry, folder: pathlib.Path) -> Entry:
+    """Return the entry with its file paths relative to the folder of the settings."""
+
+    def moved(name: str) -> str:
+        path, _, function = name.rpartition(":")
+        return f"{os.path.relpath(path, folder)}:{function}" if path.endswith(".py") else name
+
+    return dataclasses.replace(entry, name=moved(entry.name), inverse=moved(entry.inverse))
