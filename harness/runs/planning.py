@@ -6,8 +6,8 @@ import contextlib
 import hashlib
 import os
 import pathlib
-import sys
 import secrets
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -20,8 +20,9 @@ from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
-from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
+from fuzzfarm.targets.discovery.project_code import is_discovered, own_code, with_settings
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -100,8 +101,6 @@ def selected(
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        from fuzzfarm.targets.discovery.project_code import own_code
-
         code = (text for own in own_code(warn, options) for text in own.selections)
         selections = (*own_targets(discover()), *code)
         suites = own_tests()
@@ -111,14 +110,12 @@ def selected(
             "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), find functions to "
             "fuzz with fuzz suggest, or create a target with fuzz new NAME"
         )
-    named = (one for text in selections for one in selections_of(text, options))
+    named = (one for text in selections for one in with_settings(text, options))
     return (*named, *map(suite_of, suites))
 
 
 def optional(jobs: Sequence[Job]) -> frozenset[str]:
     """Return the names of the default jobs that run harnesses which the settings do not name."""
-    from fuzzfarm.targets.discovery.project_code import is_discovered
-
     return frozenset(job.name for job in jobs if is_discovered(job.selected))
 
 

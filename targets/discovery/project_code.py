@@ -48,8 +48,11 @@ def own_code(warn: Warn, options: Options | None = None) -> list[Own]:
     return [*own_harnesses(warn, options), *own_functions(options)]
 
 
-def own_functions(options: Options | None = None) -> list[Own]:
-    """Return the functions in the project's settings. Raise FarmError if one is unusable."""
+def own_functions(options: Options | None = None, only: str | None = None) -> list[Own]:
+    """Return the functions in the project's settings, or those that are named `only`.
+
+    Raise FarmError if one is unusable.
+    """
     project = find_project(pathlib.Path.cwd())
     if project is None:
         return []
@@ -57,6 +60,8 @@ def own_functions(options: Options | None = None) -> list[Own]:
     found = []
     for entry in entries_in(file, table):
         name, own = entry.located(pathlib.Path(os.path.relpath(file.parent)))
+        if only not in (None, name, entry.name):
+            continue
         given = {key: values for key, values in (options or {}).items() if values}
         try:
             selections = recognized(name, {**own, **given})
@@ -69,17 +74,24 @@ def own_functions(options: Options | None = None) -> list[Own]:
     return found
 
 
+def with_settings(text: str, options: Options | None = None) -> tuple[str, ...]:
+    """Return the selections for a command-line argument, with its options from the settings."""
+    functions = own_functions(options, only=text) if ":" in text else []
+    return tuple(it for own in functions for it in own.selections) or selections_of(text, options)
+
+
 def named(text: str) -> list[Own]:
     """Return the harnesses or the function that a command-line argument names, if any.
 
     A function that is in the settings has the options that are given there.
     """
+    if ":" in text and (functions := own_functions(only=text)):
+        return functions
     if selections_of(text) in ((text,), (suite_of(text),)):
         return []
     if os.path.lexists(text):
         return [_harness(path, None) for path in _at(pathlib.Path(text))]
-    configured = [own for own in own_functions() if own.name == text]
-    return configured or [Own(text, "function", recognized(text), (text,))]
+    return [Own(text, "function", recognized(text), (text,))]
 
 
 def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:

@@ -31,7 +31,9 @@ _EFFECTS: Final = {
         r"|http\.client\.HTTPS?Connection|(?:ftp|smtp|imap|pop|telnet)lib\.[A-Z]\w+"
         r"|asyncio\.(?:open_connection|start_server)|dns\.(?:async)?(?:resolver|query)\..+"
     ),
-    "reads from the terminal": r"input|raw_input|getpass\.getpass|sys\.stdin\..+|click\.(?:prompt|confirm)",
+    "reads from the terminal": (
+        r"input|raw_input|getpass\.getpass|sys\.stdin\..+|click\.(?:prompt|confirm)"
+    ),
     "starts a process": (
         r"subprocess\.(?:run|call|check_\w+|Popen|get\w*output)|webbrowser\.open\w*|pty\.spawn"
         r"|os\.(?:system|popen|fork|exec\w+|spawn\w+|posix_spawnp?|startfile)"
