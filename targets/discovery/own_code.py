@@ -26,7 +26,7 @@ RECOGNIZERS: Final = (
 
 def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     """Return the selections that a command-line argument stands for."""
-    if "://" in text or _names_target(text):
+    if "://" in text or names_target(text):
         return (text,)
     found = recognized(text, options)
     if not found and (is_path(text) or pathlib.Path(text).is_dir()):
@@ -48,7 +48,7 @@ def suite_of(text: str) -> str:
     return f"pytest:tests@suite://{text}"
 
 
-def _names_target(text: str) -> bool:
+def names_target(text: str) -> bool:
     """Return whether the text begins with the name of a target, even of a broken one."""
     name = text.partition("@")[0].partition(":")[0].casefold()
     if "/" in name or "." in name:

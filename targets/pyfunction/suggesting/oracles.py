@@ -47,12 +47,12 @@ _REFERENCES: Final = {
 
 
 def inverse_of(candidate: Candidate, package: Package) -> str | None:
-    """Return the name of the function that turns a parser's result back into its input."""
-    for module, qualname, found in _namesakes(candidate, package):
+    """Return the function of the same module that turns a parser's result back into its input."""
+    for qualname, found in _namesakes(candidate, package):
         body = package.body_of(found)
         if body is None:
             if candidate.body is None and candidate.last != "load":  # `dump` needs a file
-                return f"{module}:{qualname}"
+                return qualname
             continue
         positional, required = parameters(body)
         is_method = "." in qualname and not decorators(body) & {"staticmethod", "classmethod"}
@@ -60,12 +60,12 @@ def inverse_of(candidate: Candidate, package: Package) -> str | None:
         other = Candidate(candidate.module, qualname, body)
         reformats = "parse" in candidate.last and hint_of(main_parameter(other)) == "str"
         if fits and not reformats and not _LOSSY.search(other.docstring.partition("\n\n")[0]):
-            return f"{module}:{qualname}"
+            return qualname
     return None
 
 
-def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, str, Symbol]]:
-    """Yield the module, the name and the meaning of callables that are named like the inverse."""
+def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, Symbol]]:
+    """Yield the names and meanings of the callables that are named like the inverse."""
     module, body = candidate.module, candidate.body
     is_lazy = body and any(isinstance(it, ast.Yield | ast.YieldFrom) for it in ast.walk(body.node))
     if candidate.needs_instance or candidate.is_class or is_lazy:
@@ -84,7 +84,7 @@ def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, st
             for around in classes:
                 scope = package.lookup(module, around) if around else module
                 if found := package.attribute(scope, name):
-                    yield module.name, f"{around}.{name}".lstrip("."), found
+                    yield f"{around}.{name}".lstrip("."), found
 
 
 def format_of(candidate: Candidate) -> str | None:

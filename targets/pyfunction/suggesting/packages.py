@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 import importlib.metadata
+import os
 import pathlib
 import re
 from typing import Final
 
+from fuzzfarm.targets.discovery.own_code import names_target
 from fuzzfarm.targets.pyfunction.seeds.files import is_test, locate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import distribution_of, project_root
@@ -38,7 +40,7 @@ def sources_of(text: str | None) -> list[Source]:
     is_name = all(part.isidentifier() for part in text.split("."))
     if is_name and not (text.endswith(".py") and path.is_file()):
         top = text.partition(".")[0]
-        location = locate(top, [str(it) for it in (pathlib.Path.cwd(), root, root / "src")])
+        location = _imported(top)
         # A checkout that is named like its package looks like a namespace package.
         if location is not None and not (path.is_dir() and _in_project(path.absolute())):
             return [Source(text, location, distribution_of(top))]
@@ -48,6 +50,21 @@ def sources_of(text: str | None) -> list[Source]:
             raise FarmError(f"{text} has no Python packages or modules: name the folder with them")
         return found
     return _of_distribution(text)
+
+
+def name_for_run(module: str, file: pathlib.Path) -> str:
+    """Return a module's name, or else its path if `fuzz run` would take the name otherwise."""
+    top = module.partition(".")[0]
+    location = _imported(top)
+    is_found = location is not None and file.resolve().is_relative_to(location.resolve())
+    if file.suffix != ".py" or (is_found and not names_target(module)):
+        return module
+    return os.path.relpath(file)
+
+
+def _imported(top: str) -> pathlib.Path | None:
+    root = project_root()
+    return locate(top, tuple(map(str, (pathlib.Path.cwd(), root, root / "src"))))
 
 
 def _at(path: pathlib.Path) -> list[Source]:

@@ -13,7 +13,7 @@ from fuzzfarm.targets.pyfunction.seeds.mining import MOST_READ, readme_of
 from fuzzfarm.targets.pyfunction.suggesting import candidates, oracles, scores
 from fuzzfarm.targets.pyfunction.suggesting.calls import FILE_NAME, CallGraph, Hazard
 from fuzzfarm.targets.pyfunction.suggesting.candidates import Candidate
-from fuzzfarm.targets.pyfunction.suggesting.packages import Source
+from fuzzfarm.targets.pyfunction.suggesting.packages import Source, name_for_run
 from fuzzfarm.targets.pyfunction.suggesting.scores import Clue, Mentions
 from fuzzfarm.targets.pyfunction.suggesting.symbols import Package
 from fuzzfarm.targets.support.errors import FarmError
@@ -33,8 +33,6 @@ class Suggestion:
     entry: Entry
     score: float
     reasons: tuple[str, ...]
-    file: pathlib.Path
-    """The file of the module in its name."""
     unsafe: str | None = None
     """The reason not to call it with arbitrary input."""
     caution: str | None = None
@@ -94,17 +92,16 @@ def _suggestion(
     inverse, format_name = oracles.inverse_of(candidate, package), oracles.format_of(candidate)
     if inverse:
         clues.append(Clue(1.0, "has an inverse"))
+    module = name_for_run(candidate.module.name, candidate.module.file)
     entry = Entry(
-        candidate.name,
-        inverse=inverse or "",
+        f"{module}:{candidate.qualname}",
+        inverse=f"{module}:{inverse}" if inverse else "",
         same_as=oracles.reference_of(candidate, format_name) or "",
         format=format_name or "",
     )
     reasons = tuple(it.reason for it in clues if it.reason)
     unsafe = str(hazard) if hazard else None
-    return Suggestion(
-        entry, round(_total(clues), 2), reasons, candidate.module.file, unsafe, caution
-    )
+    return Suggestion(entry, round(_total(clues), 2), reasons, unsafe, caution)
 
 
 def _total(clues: list[Clue]) -> float:
