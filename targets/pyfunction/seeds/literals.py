@@ -66,8 +66,9 @@ def last_name(node: ast.AST) -> str:
     return node.id if isinstance(node, ast.Name) else ""
 
 
-def in_code(tree: ast.Module, function: str) -> Found:
-    """Yield the literals in tests or examples. `function` is the name by which it is called."""
+def in_code(tree: ast.Module, qualname: str) -> Found:
+    """Yield the literals in tests or examples. `qualname` is `FUNCTION` or `CLASS.METHOD`."""
+    owner, _, function = qualname.rpartition(".")
     names = {function}
     scopes: list[list[ast.AST]] = [[]]
     pending: list[ast.AST] = list(tree.body)
@@ -83,6 +84,7 @@ def in_code(tree: ast.Module, function: str) -> Found:
     shared = _assigned(scopes[0], {})
     for nodes in scopes:
         calls = [it for it in nodes if isinstance(it, ast.Call) and last_name(it.func) in names]
+        calls = [call for call in calls if not owner or _may_be_on(call, owner)]
         values = _assigned(nodes, shared) if calls else {}
         for call in calls:
             arguments = (*call.args, *(it.value for it in call.keywords if not call.args))
@@ -93,7 +95,13 @@ def in_code(tree: ast.Module, function: str) -> Found:
                 yield Rank.NEARBY if calls else Rank.OTHER, node.value
 
 
-def in_prose(text: str, function: str) -> Found:
+def _may_be_on(call: ast.Call, owner: str) -> bool:
+    """Return whether a method is called on this class, or on something that is no other class."""
+    receiver = last_name(call.func.value) if isinstance(call.func, ast.Attribute) else ""
+    return receiver == owner or receiver == receiver.lower()
+
+
+def in_prose(text: str, qualname: str) -> Found:
     """Yield the literals in the doctests and code blocks of a docstring, README or manual page."""
     examples = [re.sub(r"\n[ \t]*\.\.\. ?", "\n", it) for it in _DOCTEST.findall(text)]
     blocks = [*_FENCED.findall(text), *(it[:2] for it in _INDENTED.findall(text))]
@@ -106,11 +114,11 @@ def in_prose(text: str, function: str) -> Found:
         else:
             yield Rank.OTHER, block
     body = [node for tree in map(parsed, examples) if tree for node in tree.body]
-    for rank, value in in_code(ast.Module(body, []), function):
+    for rank, value in in_code(ast.Module(body, []), qualname):
         yield Rank.OTHER if rank is Rank.NEARBY else rank, value
 
 
-def in_docstrings(tree: ast.Module, function: str) -> Found:
+def in_docstrings(tree: ast.Module, qualname: str) -> Found:
     """Yield the examples in the docstrings of a module."""
     pending: list[ast.AST] = [tree]
     for node in pending:
@@ -119,8 +127,8 @@ def in_docstrings(tree: ast.Module, function: str) -> Found:
         pending += node.body
         text = ast.get_docstring(node) or ""
         if ">>>" in text or ":\n\n" in text or "```" in text:
-            yield from in_prose(text, function)
-        if getattr(node, "name", "") == function:
+            yield from in_prose(text, qualname)
+        if getattr(node, "name", "") == qualname.rpartition(".")[2]:
             quoted = (it[0] or it[2] for it in _QUOTED.findall(text))
             yield from ((Rank.NEARBY, it) for it in quoted if not it.isidentifier())
 

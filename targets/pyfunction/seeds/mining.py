@@ -32,7 +32,8 @@ class Miner:
     def __init__(self, files: Files, module: str, qualname: str) -> None:
         self.files, self.module = files, module
         names = [name for name in qualname.split(".") if not name.startswith("__")]
-        self.function = names[-1] if names else qualname
+        self.qualname = ".".join(names[-2:]) or qualname
+        self.function = self.qualname.rpartition(".")[2]
         self.words = set(re.findall(r"[a-z0-9]{3,}", f"{module}.{qualname}".lower()))
         self.read: list[pathlib.Path] = []
 
@@ -54,12 +55,12 @@ class Miner:
         top = self.module.partition(".")[0]
         for text in self._texts(self.files.tests, top):
             if tree := literals.parsed(text):
-                yield from literals.in_code(tree, self.function)
+                yield from literals.in_code(tree, self.qualname)
         for text in self._texts(self.files.code, ">>>"):
             if tree := literals.parsed(text):
-                yield from literals.in_docstrings(tree, self.function)
+                yield from literals.in_docstrings(tree, self.qualname)
         for text in (readme_of(package), *self._texts(self.files.documents, top)):
-            yield from literals.in_prose(text[:MOST_PARSED_BYTES], self.function)
+            yield from literals.in_prose(text[:MOST_PARSED_BYTES], self.qualname)
         yield from ((Rank.FILE, data) for data in self._data())
 
     def _texts(self, files: list[pathlib.Path], mark: str) -> Iterator[str]:

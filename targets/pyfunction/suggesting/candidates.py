@@ -95,8 +95,9 @@ def _named(package: Package, module: Module, name: str) -> Iterator[Candidate]:
     if not isinstance(found, Definition):
         return
     is_imported = found.module is not module
-    if is_imported and not is_reexported and "._" not in found.module.name:
-        return
+    is_below = found.module.name.startswith(f"{module.name}.") or "._" in found.module.name
+    if is_imported and not is_below and name not in module.exported and "." in module.name:
+        return  # the module imports it for its own use
     is_class = isinstance(found.node, ast.ClassDef) and not found.is_instance
     bases = [it if isinstance(it, str) else "" for it in package.bases(found)]
     if is_class and any(map(_NO_PARSER.search, (name, *bases))):

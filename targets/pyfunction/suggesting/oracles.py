@@ -27,7 +27,7 @@ _OPPOSITES: Final = {
 _LOSSY: Final = re.compile(r"(?i)human|pretty|\bround(?:ed|s|ing)?\b(?![ -]trip)|approximat")
 _FORMATS: Final = {
     "json": r"\w*json5?",
-    "toml": r"\w?toml\w*|pytoml\w*",
+    "toml": r"\w*toml\w*",
     "cbor": r"\w*cbor2?",
     "msgpack": r"\w*msgpack|messagepack",
     "sql": r"sql(?:parse|glot)?",

@@ -36,7 +36,7 @@ _COLLECTION: Final = re.compile(r"\b(?!Union|Optional|Annotated|IO|Supports)\w+\
 _AGENT: Final = re.compile(r"(?:dump|emitt|writ|serializ|encod|build|load|read|pars|render)er$")
 """Classes whose constructor only prepares the work."""
 _PATH_NAME: Final = re.compile(
-    r"(?i)(?:^|_)(?:file_?(?:name|path)|fname|dir(?:ectory|name)?|folder)s?$"
+    r"(?i)(?:^|_)(?:file_?(?:name|path|thing)|fname|dir(?:ectory|name)?|folder)s?(?:$|_or_)"
 )
 
 
@@ -95,12 +95,17 @@ def takes_content(candidate: Candidate) -> bool:
     return is_hinted and main is not None and "path" not in main.arg
 
 
+def _verb(candidate: Candidate) -> float:
+    words = words_of(candidate.last)
+    return next((it for it, verbs in _VERBS if any(re.fullmatch(verbs, w) for w in words)), 0.0)
+
+
 def of_name(candidate: Candidate) -> list[Clue]:
     """Return the clues in the name of a callable and in the way that it is exported."""
     words, module = words_of(candidate.last), candidate.module
     parts = module.name.split(".")
     plain = "".join(words)
-    verb = next((it for it, verbs in _VERBS if any(re.fullmatch(verbs, w) for w in words)), 0.0)
+    verb = _verb(candidate)
     clues = []
     if _NO_READER.match(" ".join(words)) or (candidate.is_class and _AGENT.search(plain)):
         clues.append(Clue(-3.0))
@@ -130,7 +135,7 @@ def of_signature(candidate: Candidate) -> list[Clue] | None:
     """Return the clues in the parameters, or None if the callable takes no input."""
     body, main = candidate.body, main_parameter(candidate)
     if body is None:
-        return [Clue(0.5, "compiled")] if candidate.last.islower() else None
+        return [Clue(0.5, "compiled")] if candidate.last.islower() and _verb(candidate) else None
     if main is None:
         return None
     hint, required = hint_of(main), parameters(body)[1]
