@@ -10,12 +10,13 @@ in executions, so the same seed gives the same run.
 from __future__ import annotations
 
 import sys
+import threading
 from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, late_imports, preloaded, traced_counts
-from fuzzfarm.harness.instrumentation.code_words import file_of
+from fuzzfarm.harness.instrumentation.code_words import file_of, namespaces
 from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import sources
@@ -25,6 +26,8 @@ Run = Callable[[bytes, Any], object]
 FIRST: Final = 32
 """The number of executions that are all observed. The gaps then grow by one each time."""
 LONGEST_GAP: Final = 256
+_IMPORT: Final = sys.modules["_frozen_importlib"]._find_and_load.__code__
+"""The code of the function through which every import of a new module passes."""
 _NEVER: Final = Finder(
     """__main__ _frozen_importlib _frozen_importlib_external _weakrefset abc atheris concurrent
     contextlib coverage ctypes dis encodings enum functools fuzzfarm genericpath hypothesis
@@ -75,19 +78,27 @@ class Observer:
         """Run an input until all modules that it executes are instrumented."""
         entered: dict[object, dict[str, Any]] = {}
 
-        def profile(frame: FrameType, _event: str, _argument: object) -> None:
-            namespace = frame.f_globals
+        importing = 0
+
+        def profile(frame: FrameType, event: str, _argument: object) -> None:
+            nonlocal importing
             # The top level of a module that is being imported is not the input's work.
-            if (name := namespace.get("__name__")) not in entered and not _is_importing(frame):
-                entered[name] = namespace
+            if frame.f_code is _IMPORT:
+                importing += (event == "call") - (event == "return")
+            elif not importing:
+                entered[frame.f_globals.get("__name__")] = frame.f_globals
 
         while True:
-            previous = sys.getprofile()
+            previous = sys.getprofile(), threading.getprofile()
+            threading.setprofile(profile)
             sys.setprofile(profile)
             try:
                 result = run(data, subject)
             finally:
-                sys.setprofile(previous)
+                sys.setprofile(previous[0])
+                threading.setprofile(previous[1])
+                if threading.active_count() > 1:  # a thread that was there before is not observed
+                    entered.update(it for it in namespaces() if self._own.covers(it[0]))
                 is_changed = self._instrument(entered)
             if not is_changed:
                 return result
@@ -95,7 +106,8 @@ class Observer:
 
     def _instrument(self, entered: dict[object, dict[str, Any]]) -> bool:
         """Instrument the new modules among these, and return whether there were any."""
-        new = {name: entered[name] for name in entered.keys() - self._decided if type(name) is str}
+        names = entered.keys() - self._decided
+        new = {name: entered[name] for name in names if type(name) is str}
         self._decided.update(new)
         wanted = [(name, new[name]) for name in sorted(new) if self._wants(name, new[name])]
         if wanted:
@@ -107,14 +119,6 @@ class Observer:
             return False
         is_included = not self._include.prefixes or self._include.covers(name)
         return self._own.covers(name) or (is_included and not _NEVER.covers(name))
-
-
-def _is_importing(frame: FrameType | None) -> bool:
-    while frame is not None:
-        if frame.f_code.co_filename.startswith("<frozen importlib"):
-            return True
-        frame = frame.f_back
-    return False
 
 
 def _forget_coverage() -> None:

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.reports.nightly.limits import MARGIN_MINUTES
-from fuzzfarm.targets.discovery.own_code import selections_of
+from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.project_code import named, own_code
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
@@ -126,6 +126,8 @@ def _unique(jobs: Iterable[Job]) -> list[Job]:
 def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
     if code := named(text):
         yield from (Job(_named(own.name), own.arguments, minutes) for own in code)
+        if suite_of(text) in selections_of(text):  # the folder holds Hypothesis tests, too
+            yield Job(_named(text), (suite_of(text),), minutes)
         return
     if selections_of(text) != (text,):  # a path to tests
         yield Job(_named(text), (text,), minutes)

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import importlib
 import pathlib
 import sys
+import time
 import traceback
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.targets.pyharness import provided_values, source, suspending
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.toolkit import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
+
+PORT_ATTEMPTS: Final = 300
+PORT_PAUSE_S: Final = 0.003
 
 
 def load(settings: Mapping[str, Any]) -> Callback:
@@ -49,17 +54,33 @@ def load(settings: Mapping[str, Any]) -> Callback:
             f"{path.name} ended without calling atheris.Setup and then atheris.Fuzz: call both "
             "when the file is run"
         )
-    # Crash IDs ignore frames of `__main__`, but an assertion in the harness must have a name.
-    module.__name__ = settings["module"]
-    sys.modules[module.__name__] = module
+    _rename(module, settings["module"])
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
     return recorder.callback
 
 
+def _rename(module: types.ModuleType, name: str) -> None:
+    """Give the harness's module a name, since crash IDs and dictionaries ignore `__main__`."""
+    module.__name__ = name
+    sys.modules[name] = module
+    for value in [*vars(module).values()]:
+        if type(value) in (types.FunctionType, type) and value.__module__ == "__main__":
+            value.__module__ = name
+
+
 def check(data: bytes, harness: Callback) -> object:
     """Call the harness's callback, and return its result."""
-    return harness.function(data)
+    attempts = PORT_ATTEMPTS
+    while True:
+        try:
+            return harness.function(data)
+        except OSError as error:
+            # A replay and a worker of a harness with a fixed port have to take turns.
+            attempts -= 1
+            if error.errno != errno.EADDRINUSE or not attempts:
+                raise
+        time.sleep(PORT_PAUSE_S)
 
 
 class _Recorder:
@@ -83,7 +104,7 @@ class _Recorder:
         atheris.instrument_all = self._instrument_all
         atheris.instrument_imports = self._instrument_imports
         atheris.instrument_func = lambda func: func
-        # The farm reads the patterns and prefixes from the code instead, which changes no behaviour.
+        # The farm reads the patterns and prefixes from the code instead.
         atheris.enabled_hooks = set()
         try:
             yield
