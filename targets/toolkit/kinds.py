@@ -93,6 +93,10 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    other_release: str = ""
+    """A release to compare with, as `PACKAGE==VERSION`. It gets an environment of its own, whose
+    interpreter the adapter finds in the setting `OTHER_PYTHON`.
+    """
     runs_in_parallel: bool = True
     """Whether several workers can run the code at once, which a fixed port would prevent."""
     on_demand: bool = False
@@ -157,6 +161,8 @@ class Running:
         """Release the sockets and files. Workers do not call this, because they simply exit."""
 
 
+OTHER_PYTHON: Final = "other-python"
+"""The setting with the interpreter of `Described.other_release`."""
 OBJECT: Final = "MODULE:APP"
 """The `Subject.argument` of a subject that wraps an object from one of the user's modules."""
 CHOICES_BYTES: Final = 1 << 16
@@ -370,7 +376,9 @@ class _HypothesisCheck(Check):
     def inputs(self, subject: Subject) -> Inputs:
         """Return a description of inputs whose pieces are single choices."""
         if subject.described is not None and subject.inputs is not None:
-            return dataclasses.replace(subject.inputs, tokens=self._pieces, dictionary=None)
+            return dataclasses.replace(
+                subject.inputs, tokens=self._pieces, dictionary=None, collect=None
+            )
         return Inputs("", tokens=self._pieces, seeds=self.seeds, dictionary=None)
 
 
