@@ -13,6 +13,7 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 
 _SHAPES: Final = (
     *("9", "99", "999", "-9", "9.9", "9e9", "9e999", "0x99", "9/9", "9.9.9", "9.9.9.9", "9%"),
+    *("9a", "9 a", "9a9a"),
     *("9999-99-99", "99:99", "99:99:99", "9999-99-99T99:99:99", "+99:99"),
     *("a", "aaa", "a.a", "a@a.a", "a://a/a", "a=a", "a: a", '"a"', "'a'", "<a>", "&#99;"),
     *("\\u9999", "\\x99", "%99"),
@@ -24,6 +25,7 @@ _LIMITS: Final = tuple(
 _SEPARATORS: Final = (b"", b"", b"", b" ", b" ", b" ", b"\n", b",", b":")
 _BRACKETS: Final = ((b"(", b")"), (b"[", b"]"), (b"{", b"}"), (b"<a>", b"</a>"), (b'"', b'"'))
 _TOKEN: Final = re.compile(rb"[A-Za-z_]+|[0-9]+|[ \t]+|[\xc2-\xf4][\x80-\xbf]+|.", re.DOTALL)
+_WORD: Final = re.compile(rb"[A-Za-z]\w*")
 _NUMBER: Final = re.compile(rb"[0-9]+")
 
 
@@ -40,7 +42,8 @@ def piece(draw: Draw) -> bytes:
     if way < 8:
         return number(draw)
     fillers = {"9": "0011223456789", "a": string.ascii_lowercase}
-    return "".join(draw.choice(fillers.get(it, it)) for it in draw.choice(_SHAPES)).encode()
+    made = "".join(draw.choice(fillers.get(it, it)) for it in draw.choice(_SHAPES)).encode()
+    return with_other_number(draw, made) if draw.chance(0.25) else made
 
 
 def build(draw: Draw) -> bytes:
@@ -63,9 +66,26 @@ def with_other_number(draw: Draw, data: bytes) -> bytes:
     """Replace one number in the input. Coverage gives no hint that its size matters."""
     found = list(_NUMBER.finditer(data, 0, 1024))
     if not found:
-        return data + number(draw)
+        return number(draw) + data if draw.chance(0.5) else data + number(draw)
     old = draw.choice(found)
     return data[: old.start()] + number(draw) + data[old.end() :]
+
+
+def with_other_word(draw: Draw, data: bytes) -> bytes:
+    """Replace one word in the input with a name from the package. A table lookup gives no hint."""
+    found, names = list(_WORD.finditer(data, 0, 1024)), _names(vocabulary.words())
+    if not names:
+        return data
+    if not found:
+        return data + draw.choice(names)
+    old = draw.choice(found)
+    return data[: old.start()] + draw.choice(names) + data[old.end() :]
+
+
+@functools.lru_cache(maxsize=1)
+def _names(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
+    """Return the last word of each constant, which is what distinguishes the keys of a table."""
+    return tuple(sorted({name for word in words for name in _WORD.findall(word)[-1:]}))
 
 
 @functools.lru_cache(maxsize=1)
@@ -75,4 +95,4 @@ def _parts(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
     return tuple(sorted({part for part in parts if len(part) > 1}))
 
 
-GRAMMAR: Final = Grammar(build, piece, _TOKEN.findall, wraps=_BRACKETS, fresh=0.1)
+GRAMMAR: Final = Grammar(build, piece, _TOKEN.findall, wraps=_BRACKETS, fresh=0.25)

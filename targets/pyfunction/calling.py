@@ -98,7 +98,8 @@ def prepare(settings: Mapping[str, Any]) -> Prepared:
     prepared = Prepared(settings)
     plan = prepared.function.plan
     scaling = prepared.scaling if plan.main is not None else None
-    mutating.use(mutating.Mutator(plan.field_count, settings.get("format", ""), scaling))
+    own = prepared.function.rejections.packages
+    mutating.use(mutating.Mutator(plan.field_count, settings.get("format", ""), scaling, own))
     return prepared
 
 

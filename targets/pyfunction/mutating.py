@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import functools
 import random
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.pyfunction import any_text
 from fuzzfarm.targets.pyfunction.formats import FORMATS
 from fuzzfarm.targets.pyfunction.layout import FIELD
+from fuzzfarm.targets.pyfunction.matching_text import Patterns
 from fuzzfarm.targets.pyfunction.scaling import Scaling
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -17,7 +20,10 @@ MEASUREMENTS: Final = 0.05
 """The fraction of mutations that propose a measurement of time, if one is due."""
 FIELDS: Final = 0.15
 """The fraction of mutations that change an argument other than the main one."""
-NUMBERS: Final = 0.1
+NUMBERS: Final = 0.15
+WORDS: Final = 0.15
+MATCHES: Final = 0.2
+"""The fraction of mutations without a format that use text which matches one of the patterns."""
 OF_FORMAT: Final = 0.8
 """The fraction of the remaining mutations that use the grammar of `--format`."""
 
@@ -25,13 +31,20 @@ OF_FORMAT: Final = 0.8
 class Mutator:
     """The mutations for one function."""
 
-    def __init__(self, field_count: int, format_name: str, scaling: Scaling | None) -> None:
+    def __init__(
+        self, field_count: int, format_name: str, scaling: Scaling | None, own: Sequence[str]
+    ) -> None:
+        self._own = own
         self._field_count = field_count
         self._format = FORMATS.get(format_name)
         self._grammar: Grammar | None = None
         if self._format is not None:
             self._grammar = load(f"fuzzfarm.targets.{self._format.grammar}")
         self._scaling = scaling
+
+    @functools.cached_property
+    def _patterns(self) -> Patterns:
+        return Patterns(self._own)  # after the seeds, which make the package compile lazy patterns
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         """Return a mutation of `data` of at most `max_size` bytes."""
@@ -57,6 +70,13 @@ class Mutator:
                 return self._format.plain(self._grammar.mutate(data, max_size, rng))
             if not data or rng.random() < 0.5:
                 return self._format.plain(self._grammar.build(drawing.from_random(rng)))
+        draw = drawing.from_random(rng)
+        if data and draw.chance(WORDS):
+            return any_text.with_other_word(draw, data)
+        if draw.chance(MATCHES) and self._patterns:
+            at = draw.integer(0, len(data))
+            head, tail = draw.choice(((b"", b""), (data[:at], b""), (data[:at], data[at:])))
+            return head + self._patterns.sample(draw) + tail
         return any_text.GRAMMAR.mutate(data, max_size, rng)
 
 
@@ -71,7 +91,7 @@ def _other_field(field: bytes, rng: random.Random) -> bytes:
     return any_text.GRAMMAR.mutate(field, 64, rng)
 
 
-_mutator = Mutator(0, "", None)
+_mutator = Mutator(0, "", None, ())
 
 
 def use(mutator: Mutator) -> None:

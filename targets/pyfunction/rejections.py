@@ -14,7 +14,7 @@ import linecache
 import re
 import sys
 from collections.abc import Iterator, Sequence
-from types import FrameType, TracebackType
+from types import CodeType, FrameType, TracebackType
 from typing import Any, Final
 
 from fuzzfarm.targets.pyfunction.callee import Callee
@@ -92,7 +92,7 @@ class Rejections:
         if frame.f_globals.get("__name__") == Callee.__module__:  # the function is written in C
             return NATIVE
         if not self._is_own(frame):
-            return DEPENDENCY if _is_raise(entry) and self._raises_itself(error) else ""
+            return DEPENDENCY if self._is_passed_on(error, entry) else ""
         if _is_raise(entry):
             return RAISED
         is_cython = frame.f_code.co_filename.endswith((".pyx", ".pxd", ".pxi"))
@@ -110,11 +110,19 @@ class Rejections:
     def _is_own(self, frame: FrameType) -> bool:
         return f"{frame.f_globals.get('__name__')}.".startswith(self._prefixes)
 
-    def _raises_itself(self, error: BaseException) -> bool:
-        """Return whether a function of the package on the stack raises this class of error."""
+    def _is_passed_on(self, error: BaseException, entry: TracebackType) -> bool:
+        """Return whether an error from outside the package is of a class that it raises itself.
+
+        Forgetting to handle an error of the standard library is a common bug, so there the `raise`
+        statement must be in a calling function. Otherwise it may be anywhere in a calling module.
+        """
+        top = str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
+        is_standard = top in sys.stdlib_module_names
+        if not _is_raise(entry) and (is_standard or not isinstance(error, ValueError)):
+            return False
         names = set(_names_of(type(error)))
-        callers = (frame for frame in _frames(error) if self._is_own(frame))
-        return any(not names.isdisjoint(_raised_in(frame.f_code)) for frame in callers)
+        callers = (frame.f_code for frame in _frames(error) if self._is_own(frame))
+        return any(names & _raised_in(code, in_whole_file=not is_standard) for code in callers)
 
     def _class_named(self, name: str, callee: Callee) -> type[BaseException]:
         module_name, _, attribute = name.rpartition(".")
@@ -164,10 +172,12 @@ def _is_raise(entry: TracebackType) -> bool:
 
 
 @functools.cache
-def _raised_in(code: Any) -> frozenset[str]:
-    """Return the names of the classes that a function's `raise` statements name."""
-    numbers = [line for _, _, line in code.co_lines() if line] or [0]
-    lines = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 : max(numbers)]
+def _raised_in(code: CodeType, *, in_whole_file: bool) -> frozenset[str]:
+    """Return the names of the classes in the `raise` statements of a function or its file."""
+    lines = linecache.getlines(code.co_filename)
+    if not in_whole_file:
+        last = max((line for _, _, line in code.co_lines() if line), default=0)
+        lines = lines[code.co_firstlineno - 1 : last]
     return frozenset(_RAISED_CLASS.findall("".join(lines)))
 
 

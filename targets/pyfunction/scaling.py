@@ -58,8 +58,11 @@ class Scaling:
     def require_linear(self, run: Callable[[bytes], object], way: Growth) -> None:
         """Raise Violation if the time of `run` grows too fast, and is long for a large input."""
         started_s = resource.worked_s()
+        # A replay grows the input further, so that a finding near the threshold reproduces.
+        is_replay = resource.every <= 1
+        limit, settled_s = (LARGE_BYTES, growth.ENOUGH_S) if is_replay else (1 << 16, SETTLED_S)
         try:
-            growth.require_slope("superlinear time", run, way, settled_s=SETTLED_S)
+            growth.require_slope("not linear", run, way, limit_bytes=limit, settled_s=settled_s)
         except Violation:
             with cpu_time.bare():
                 if cpu_time.timed(run, way.at(LARGE_BYTES)) >= HARMFUL_S:
