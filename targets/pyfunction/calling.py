@@ -141,6 +141,6 @@ def _copied(arguments: Arguments) -> Arguments:
 def _require_unshadowed(module: str, file: str) -> None:
     top = module.partition(".")[0]
     loaded = getattr(sys.modules.get(top), "__file__", None) or ""
-    if file and top in sys.modules and top in sys.stdlib_module_names:
-        if not pathlib.Path(file).is_relative_to(pathlib.Path(loaded).parent):
-            raise FarmError(f"{file} has the name of the standard library's {top}: rename it")
+    is_taken = bool(file) and top in sys.modules and top in sys.stdlib_module_names
+    if is_taken and not pathlib.Path(file).is_relative_to(pathlib.Path(loaded).parent):
+        raise FarmError(f"{file} has the name of the standard library's {top}: rename it")

@@ -125,7 +125,7 @@ def _round_trip(writer: Writer, trip: RoundTrip, arguments: Arguments, call: str
         )
         if trip.file is None:
             return text
-        maker = writer.name("io", type(trip.new_file()).__name__)
+        maker = writer.name("io", trip.file_class.__name__)
         return f"(lambda file: ({text}, file.getvalue())[1])({maker}())"
 
     if trip.is_encoder:

@@ -86,7 +86,6 @@ FORMATS: Final = {
     "msgpack": _of_formats("msgpack"),
     "multipart": _wrapped(_of_formats("multipart"), _mime_message),
     "mysql": Format("mysql.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
-    "redis-commands": Format("kv.author:GRAMMAR", "kv/seeds"),
     "resp": Format("resp.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
     "sql": Format("sql.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
     "toml": _of_formats("toml"),

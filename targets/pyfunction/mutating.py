@@ -24,6 +24,9 @@ NUMBERS: Final = 0.15
 WORDS: Final = 0.15
 MATCHES: Final = 0.2
 """The fraction of mutations without a format that use text which matches one of the patterns."""
+LONG_BYTES: Final = 200
+LONG: Final = 0.25
+"""The fraction of long results that are kept. They take most of the time, but find deep nesting."""
 OF_FORMAT: Final = 0.8
 """The fraction of the remaining mutations that use the grammar of `--format`."""
 
@@ -60,9 +63,9 @@ class Mutator:
         return FIELD.join((main, *fields))[:max_size]
 
     def _other_main(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
-        if self._scaling is not None and rng.random() < MEASUREMENTS:
-            if measurement := self._scaling.proposal(data, rng):
-                return measurement
+        scaling = self._scaling if rng.random() < MEASUREMENTS else None
+        if scaling is not None and (measurement := scaling.proposal(data, rng)):
+            return measurement
         if data and rng.random() < NUMBERS:
             return any_text.with_other_number(drawing.from_random(rng), data)
         if self._format and self._grammar and (not data or rng.random() < OF_FORMAT):
@@ -77,7 +80,10 @@ class Mutator:
             at = draw.integer(0, len(data))
             head, tail = draw.choice(((b"", b""), (data[:at], b""), (data[:at], data[at:])))
             return head + self._patterns.sample(draw) + tail
-        return any_text.GRAMMAR.mutate(data, max_size, rng)
+        made = any_text.GRAMMAR.mutate(data, max_size, rng)
+        if len(made) > LONG_BYTES and not draw.chance(LONG):
+            return any_text.GRAMMAR.mutate(data[:LONG_BYTES], 2 * LONG_BYTES, rng)
+        return made
 
 
 def _other_field(field: bytes, rng: random.Random) -> bytes:

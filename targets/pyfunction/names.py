@@ -39,7 +39,7 @@ class Name:
 def parse(text: str) -> Name | None:
     """Return the name in the text, or None if the text has another form."""
     found = _NAME.fullmatch(text)
-    if found is None or "" in found["module"].split(".") and not found["module"].endswith(".py"):
+    if found is None or ("" in found["module"].split(".") and not found["module"].endswith(".py")):
         return None
     package = canonical(found["package"] or "")
     return Name(found["module"], found["qualname"], package, found["version"] or "")

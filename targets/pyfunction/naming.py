@@ -105,9 +105,9 @@ def _located(name: Name, folders: list[str]) -> Name:
         folders.insert(0, user_code.portable(pathlib.Path(module.folder)))
     known = Sources((*candidates, *usual)).names(module)
     first = name.qualname.partition(".")[0]
-    if known is not None and first not in known:
-        if not locating.find(f"{name.module}.{first}", (*candidates, *usual)):
-            raise names.unknown_function(name, name.module, first, known)
+    is_submodule = locating.find(f"{name.module}.{first}", (*candidates, *usual)) is not None
+    if known is not None and first not in known and not is_submodule:
+        raise names.unknown_function(name, name.module, first, known)
     return name
 
 

@@ -12,6 +12,7 @@ from fuzzfarm.targets.pyfunction import names, values
 from fuzzfarm.targets.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.pyfunction.contents import Content, bytes_of
 from fuzzfarm.targets.pyfunction.function import Function, rejections_of
+from fuzzfarm.targets.pyfunction.probing import SAMPLES
 from fuzzfarm.targets.pyfunction.rejections import ALLOWED
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -53,6 +54,7 @@ class RoundTrip:
                 f"--inverse {self.inverse.name} cannot be called with only the result of "
                 f"{function.callee.name}: name a function that takes one argument"
             )
+        self.file_class = self._probed_file_class()
 
     def check(self, arguments: Arguments, value: Any) -> None:
         """Raise Violation unless the function's result for the arguments makes the round trip."""
@@ -70,13 +72,24 @@ class RoundTrip:
         given = {it: arguments.get(own) for it, own in self.shared.items()}
         return {first: value} | {it: given.get(it, file) for it in others if it.is_required}
 
-    def new_file(self) -> io.StringIO | io.BytesIO:
-        """Return a file for the inverse to write to, of the kind that the function reads."""
-        is_text = any(form.is_text for form in self.function.plan.forms[:1])
-        return io.StringIO() if is_text else io.BytesIO()
+    def _probed_file_class(self) -> type[io.StringIO | io.BytesIO]:
+        """Return the class of the file that the inverse writes to: binary, unless that fails."""
+        plan = self.function.plan
+        for sample in (b"{}", b"", *SAMPLES) if self.file is not None else ():
+            try:
+                arguments = plan.decode(sample) or {}
+                value = self.function.callee.call(arguments)
+            except (Exception, SystemExit):  # the next sample may be accepted
+                continue
+            try:
+                self.inverse.call(self.inverse_arguments(arguments, value, io.BytesIO()))
+            except Exception:  # fuzzing finds a real bug again, and reports it
+                return io.StringIO
+            return io.BytesIO
+        return io.StringIO if any(form.is_text for form in plan.forms[:1]) else io.BytesIO
 
     def _inverted(self, arguments: Arguments, value: Any) -> Any:
-        file = None if self.file is None else self.new_file()
+        file = None if self.file is None else self.file_class()
         try:
             back = self.inverse.call(self.inverse_arguments(arguments, value, file))
         except (Exception, SystemExit) as error:  # everything else is raised again
