@@ -36,7 +36,7 @@ def events(done, kind):
 
 def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
     done = farm.fuzz("run", "pairs:read", *BRIEFLY)
-    assert done.returncode == 1
+    assert done.code == 1
     assert "call: from pairs import read; read(" in done.stdout
     assert "\npairs:read: 1,500 executions" in done.stdout
     assert "pairs.py:7 no pair  [the package's own exception]" in done.stdout
@@ -51,13 +51,13 @@ def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
 
 def test_other_types_run_on_the_choices_engine(farm):
     done = farm.fuzz("run", "pairs:ratio", "--jobs", "1", "--seed", "1", "--executions", "200")
-    assert done.returncode == 1
+    assert done.code == 1
     assert "call: from pairs import ratio; ratio([], exact=True)" in done.stdout
 
 
 def test_an_option_of_functions_needs_a_function(farm):
     done = farm.fuzz("run", "canary", "--inverse", "json:dumps")
-    assert done.returncode == 2
+    assert done.code == 2
     assert "--inverse applies only to a function" in done.stderr
 
 

@@ -10,10 +10,10 @@ from fuzzfarm.targets.pyfunction.callee import Arguments
 from fuzzfarm.targets.pyfunction.contents import Content, bytes_of, text_of
 from fuzzfarm.targets.pyfunction.function import Function, Outcome
 from fuzzfarm.targets.pyfunction.names import Name
-from fuzzfarm.targets.pyfunction.source_code import Code
+from fuzzfarm.targets.pyfunction.source_code import Code, raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Answer(NamedTuple):
@@ -90,25 +90,19 @@ class Agreement:
             remarks.remark(answer.failure)
             return
         theirs = answer.value if answer.text is None else Code(answer.text)
+        ours = outcome.value if outcome.rejection is None else raised(outcome.rejection)
+        if answer.rejection:
+            theirs = Code(f"raises {answer.rejection}")
         if outcome.rejection is not None:
-            if not answer.rejection:
-                raise Violation(
-                    "the function rejects an input that the other accepts",
-                    f"{outcome.rejection.exception}: {outcome.rejection.message}; {self.name} "
-                    f"returns {shown(theirs)}",
-                )
+            summary = "" if answer.rejection else "the function rejects an input that {} accepts"
         elif answer.rejection:
-            raise Violation(
-                "the function accepts an input that the other rejects",
-                f"it returns {shown(outcome.value)}; {self.name} raises {answer.rejection}",
-            )
-        elif what := _difference(outcome.value, answer):
-            raise Violation(
-                f"the function returns another value than the other, {what} differs",
-                f"compared with {self.name}",
-                expected=theirs,
-                actual=outcome.value,
-            )
+            summary = "the function accepts an input that {} rejects"
+        else:
+            what = _difference(outcome.value, answer)
+            summary = what and f"the function and {{}} return different values, {what} differs"
+        if summary:
+            key = summary.format("the other")  # a crash ID does not depend on the options
+            raise Violation(summary.format(self.name), key=key, expected=theirs, actual=ours)
 
 
 def _difference(value: Any, answer: Answer) -> str:

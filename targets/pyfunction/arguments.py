@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.pyfunction import hints
 from fuzzfarm.targets.pyfunction.callee import Arguments, Callee, Parameter
-from fuzzfarm.targets.pyfunction.contents import Content, Form
+from fuzzfarm.targets.pyfunction.contents import Content, Form, text_of
 from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -57,7 +57,9 @@ class Plan:
         arguments: Arguments = {}
         for parameter in self.parameters:
             if parameter is main:
-                arguments[parameter] = Content(_chosen(self.forms, fields[-1]), fields[0])
+                # A function that prefers text takes bytes only as encoded text.
+                data_or_text = text_of(fields[0]) if self.forms[0].is_text else fields[0]
+                arguments[parameter] = Content(_chosen(self.forms, fields[-1]), data_or_text)
             elif values := self.decoders[parameter](next(rest)):
                 arguments[parameter] = values[0]
             elif parameter.is_required:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import inspect
 import pathlib
 import sys
 from collections.abc import Callable, Mapping
@@ -19,7 +20,7 @@ from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling, growth_of
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -40,6 +41,8 @@ class Prepared:
         self.round_trip = RoundTrip(self.function, settings) if settings.get("inverse") else None
         self.agreement = Agreement(settings) if settings.get("same-as") else None
         self.scaling = Scaling()
+        function = self.function.callee.function
+        self._is_compiled = not hasattr(inspect.unwrap(function), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
@@ -57,6 +60,8 @@ class Prepared:
             outcome = self.function.outcome(_copied(arguments))
         if outcome.rejection is not None:
             remarks.reject(outcome.rejection)
+        if self._is_compiled:  # it has no branches to count, so its outcomes guide the search
+            custom_coverage.reach(*(outcome.rejection or [type(outcome.value).__name__])[:2])
         if self.agreement is not None:
             self.agreement.check(_copied(arguments), outcome)
         if self.round_trip is not None and outcome.rejection is None:

@@ -56,7 +56,7 @@ class Sources:
                     if (alias.asname or alias.name) in (name, "*"):
                         origin = self._origin(module, node)
                         wanted = name if alias.name == "*" else alias.name
-                        found = origin and self.lookup(origin, wanted, steps - 1)
+                        found = self.lookup(origin, wanted, steps - 1) if origin else None
                         if found or alias.name != "*":
                             return found
         return None

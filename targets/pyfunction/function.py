@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -32,6 +33,8 @@ class Function:
         plan = first_plan(self.callee, varies_options=not is_compared)
         # With a root, the point is to see which files the text can name.
         self.plan = probing.probed(self.callee, plan, may_take_file_name=not settings.get("root"))
+        if is_compared:
+            self.plan = dataclasses.replace(self.plan, forms=self.plan.forms[:1])
 
     def outcome(self, arguments: Arguments) -> Outcome:
         """Call the function. Any error that is not a deliberate rejection propagates."""

@@ -56,6 +56,10 @@ class Mutator:
             index = rng.randrange(self._field_count)
             fields += [b""] * (index + 1 - len(fields))
             fields[index] = _other_field(fields[index], rng)
+        elif self._scaling is not None and rng.random() < MEASUREMENTS:
+            # Code with few branches keeps few inputs, which alone would offer few parts to repeat.
+            base = main if rng.random() < 0.6 else self._other_main(main, max_size, rng)
+            main = self._scaling.proposal(base, rng) or self._other_main(main, max_size, rng)
         else:
             main = self._other_main(main, max_size, rng)
         while fields and not fields[-1]:
@@ -63,9 +67,6 @@ class Mutator:
         return FIELD.join((main, *fields))[:max_size]
 
     def _other_main(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
-        scaling = self._scaling if rng.random() < MEASUREMENTS else None
-        if scaling is not None and (measurement := scaling.proposal(data, rng)):
-            return measurement
         if data and rng.random() < NUMBERS:
             return any_text.with_other_number(drawing.from_random(rng), data)
         if self._format and self._grammar and (not data or rng.random() < OF_FORMAT):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import pathlib
 from collections.abc import Sequence
 from typing import Final
@@ -93,13 +94,13 @@ def _located(name: Name, folders: list[str]) -> Name:
             raise FarmError(f"{name}: there is no file {path}: {hint or 'correct the path'}")
         module_name, folder = locating.module_of_file(path)
         name, candidates = dataclasses.replace(name, module=module_name), (str(folder),)
+    if name.module == "os.path":  # an alias, which has no file
+        name = dataclasses.replace(name, module=os.path.__name__)
     if name.version:
         return name  # only the worker sees the code of that release
     usual = locating.search_folders(folders)
     module = locating.find(name.module, (*candidates, *usual))
     if module is None:
-        if name.module.rpartition(".")[0] == "os":  # `os.path` is an alias that an import creates
-            return name
         raise _unknown_module(name, (*candidates, *usual))
     if module != locating.find(name.module, usual):
         folders.insert(0, user_code.portable(pathlib.Path(module.folder)))

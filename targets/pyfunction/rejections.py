@@ -11,11 +11,12 @@ import functools
 import importlib
 import inspect
 import linecache
+import pathlib
 import re
 import sys
 from collections.abc import Iterator, Sequence
 from types import CodeType, FrameType, TracebackType
-from typing import Any, Final
+from typing import Any, Final, TypeGuard
 
 from fuzzfarm.targets.pyfunction.callee import Callee
 from fuzzfarm.targets.pyfunction.names import did_you_mean
@@ -27,8 +28,10 @@ ALLOWED, OWN, DOCUMENTED, RAISED = "allowed", "own", "documented", "raised"
 NATIVE, DEPENDENCY = "native", "dependency"
 MAX_MESSAGE: Final = 60
 _RAISE: Final = dis.opmap["RAISE_VARARGS"]
-_DEFECTS: Final = (AssertionError, MemoryError, RecursionError, SystemError, NameError)
+_DEFECTS: Final = (AssertionError, SystemError)
 """The errors that show a defect even if the code raises them itself."""
+_LIMITS: Final = (MemoryError, RecursionError, NameError)
+"""The errors that any statement can cause, even a `raise` of something else."""
 _OF_COMPILED_CODE: Final = (ValueError, OverflowError, EOFError)
 """The errors that count as rejections in Cython code, whose statements cannot be inspected."""
 _CLASS_NAME: Final = re.compile(r"\b(?:\w+\.)?(?:[A-Z]\w+|error)\b")
@@ -79,7 +82,7 @@ class Rejections:
         """Return the allowed classes, and the built-in classes that are documented."""
         names = () if self.is_exclusive else sorted(self.documented)
         documented = (getattr(builtins, name, None) for name in names)
-        return [*self.allowed, *(kind for kind in documented if kind and _is_exception(kind))]
+        return [*self.allowed, *(kind for kind in documented if _is_exception(kind))]
 
     def _rule(self, error: BaseException, entry: TracebackType) -> str:
         if isinstance(error, Violation | FarmError):
@@ -89,6 +92,9 @@ class Rejections:
         if self.is_exclusive or isinstance(error, _DEFECTS):
             return ""
         frame = entry.tb_frame
+        if isinstance(error, _LIMITS):
+            is_named = _source_line(entry).startswith(f"raise {type(error).__name__}")
+            return RAISED if is_named and self._is_own(frame) else ""
         if frame.f_globals.get("__name__") == Callee.__module__:  # the function is written in C
             return NATIVE
         if not self._is_own(frame):
@@ -134,7 +140,7 @@ class Rejections:
             modules = [_imported(module_name)]
         for module in modules:
             if _is_exception(found := getattr(module, attribute, None)):
-                return found  # type: ignore[no-any-return]
+                return found
         spaces = (getattr(module, "__dict__", {}) for module in modules)
         known = [key for space in spaces for key, it in space.items() if _is_exception(it)]
         hint = did_you_mean(attribute, known) or "write it with its module, such as struct.error"
@@ -166,9 +172,14 @@ def _is_raise(entry: TracebackType) -> bool:
     if code.co_flags & inspect.CO_OPTIMIZED or offset > 0:
         return offset >= 0 and code.co_code[offset] == _RAISE
     # Code that mypyc or Cython has compiled has no bytecode, but its source may be installed.
-    file = str(entry.tb_frame.f_globals.get("__file__", ""))
-    source = f"{file.rpartition('/')[0]}/{code.co_filename.rpartition('/')[2]}"
-    return linecache.getline(source, entry.tb_lineno).lstrip().startswith("raise ")
+    return _source_line(entry).startswith("raise ")
+
+
+def _source_line(entry: TracebackType) -> str:
+    file = pathlib.Path(entry.tb_frame.f_code.co_filename)
+    if not file.is_absolute():  # compiled code names the file from which it was built
+        file = pathlib.Path(entry.tb_frame.f_globals.get("__file__") or "").parent / file.name
+    return linecache.getline(str(file), entry.tb_lineno).strip()
 
 
 @functools.cache
@@ -208,7 +219,7 @@ def _imported(dotted: str) -> object:
         return getattr(_imported(parent), attribute, None) if parent else None
 
 
-def _is_exception(thing: object) -> bool:
+def _is_exception(thing: object) -> TypeGuard[type[BaseException]]:
     return isinstance(thing, type) and issubclass(thing, BaseException)
 
 

@@ -14,8 +14,10 @@ from fuzzfarm.targets.pyfunction.contents import Content, bytes_of
 from fuzzfarm.targets.pyfunction.function import Function, rejections_of
 from fuzzfarm.targets.pyfunction.probing import SAMPLES
 from fuzzfarm.targets.pyfunction.rejections import ALLOWED
+from fuzzfarm.targets.pyfunction.source_code import raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 
 _ENCODES: Final = re.compile(
@@ -97,10 +99,9 @@ class RoundTrip:
             if rejection is None:
                 raise
             if rejection.rule != ALLOWED:
-                raise Violation(
-                    "round trip: the inverse rejects a result of the function",
-                    f"{rejection.exception}: {rejection.message}; the result is {shown(value)}",
-                ) from None
+                note("result", lambda: value)
+                summary = "round trip: the inverse rejects a result of the function"
+                raise Violation(summary, actual=raised(rejection)) from None
             remarks.reject(rejection)
             return _NOTHING
         return back if file is None else file.getvalue()
@@ -111,9 +112,9 @@ class RoundTrip:
             if isinstance(back, str | bytes) and bytes_of(back) == bytes_of(given):
                 return
         if not values.is_equal(given, back) and (what := _difference(given, back)):
+            note("result", lambda: value)
             raise Violation(
                 f"round trip: the inverse does not restore the argument, {what} differs",
-                f"the function returned {shown(value)}",
                 expected=given,
                 actual=back,
             )
@@ -125,12 +126,13 @@ class RoundTrip:
             )
         data = written if isinstance(written, str) else bytes(written)
         content = Content(arguments[self.subject].form, data)
+        note("the inverse returned", written)
         again = self.function.outcome(arguments | {self.subject: content})
-        detail = f"the inverse returned {shown(written)}"
         if again.rejection is not None:
             raise Violation(
                 "round trip: the function rejects the output of its inverse",
-                f"{again.rejection.exception}: {again.rejection.message}; {detail}",
+                expected=value,
+                actual=raised(again.rejection),
             )
         if values.is_equal(value, again.value):
             return
@@ -143,7 +145,7 @@ class RoundTrip:
             # One NaN object equals itself inside a list, but not another NaN.
             if what != values.OBJECT or "nan" not in shown(first).lower():
                 summary = f"round trip: the value changes, {what} differs"
-                raise Violation(summary, detail, expected=first, actual=again.value)
+                raise Violation(summary, expected=first, actual=again.value)
         # `==` is of no use for these results, but their written forms can be compared.
         rewritten = self._inverted(arguments, again.value)
         if rewritten != written and self._inverted(arguments, second) == written:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.pyfunction.callee import (
 )
 from fuzzfarm.targets.pyfunction.contents import Content, Form
 from fuzzfarm.targets.toolkit.references import is_dotted
+from fuzzfarm.targets.toolkit.remarks import Rejection
 
 _RUN: Final = re.compile(r"(.{1,40}?)\1{15,}", re.DOTALL)
 _WRAPPERS: Final = {
@@ -161,6 +162,11 @@ class Code(str):
 
     def __repr__(self) -> str:
         return str(self)
+
+
+def raised(rejection: Rejection) -> Code:
+    """Return the text that shows a rejection in the place of a result."""
+    return Code(f"raises {rejection.exception}: {rejection.message}")
 
 
 def literal(data: str | bytes) -> str:

@@ -92,8 +92,8 @@ class _Copier:
             return _SHOWN, value.isoformat()
         if not isinstance(value, numbers.Number | type) and (names := _attributes(value)):
             return _ATTRIBUTES, {it: self.copy(getattr(value, it, None), depth) for it in names}
-        is_opaque = (
-            type(value).__str__ is object.__str__ and type(value).__repr__ is object.__repr__
+        is_opaque = not any(
+            {"__str__", "__repr__"} & vars(it).keys() for it in type(value).__mro__[:-1]
         )
         return _SHOWN, "" if is_opaque else _ADDRESS.sub("", str(value))
 

@@ -155,6 +155,8 @@ def fail(how: str):
         raise RefusedError(how)
     if how == "raise":
         raise ValueError(how)
+    if how == "limit":
+        raise RecursionError(how)
     if how == "group":
         raise ExceptionGroup("all", [RefusedError()])
     assert how != "assert"

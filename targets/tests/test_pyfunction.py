@@ -6,7 +6,7 @@ import random
 import sys
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import Phase, given, settings
 
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
@@ -161,7 +161,7 @@ def test_a_function_keeps_the_default_of_a_hazardous_flag():
 @pytest.mark.parametrize(
     ("name", "options", "message"),
     [
-        ("unhinted_mapping", {}, "fails for text, bytes and files alike .AttributeError"),
+        ("unhinted_mapping", {}, "fails, for text, bytes and files alike .AttributeError"),
         ("nothing", {}, "takes no arguments"),
         ("SERIAL", {}, "is a Pattern, which cannot be called"),
         ("Reader.fed", {}, "Reader has no 'fed': did you mean feed"),
@@ -177,7 +177,7 @@ def test_a_function_that_cannot_be_fuzzed_gets_one_line(name, options, message):
 def test_the_typed_check_draws_from_the_hints():
     subject = prepare("spans")
 
-    @settings(database=None, deadline=None)
+    @settings(database=None, deadline=None, phases=[Phase.generate])
     @given(calling.strategy())
     def check(data):
         calling.check_typed(data, subject)
@@ -192,6 +192,7 @@ def test_the_typed_check_draws_from_the_hints():
         ("fail", b"own", {}, "own"),
         ("fail", b"group", {}, "own"),
         ("fail", b"raise", {}, "raised"),
+        ("fail", b"limit", {}, "raised"),
         ("fail", b"documented", {}, "documented"),
         ("fail", b"library", {}, "dependency"),
         ("fail", b"int", {"allow": ["ValueError"]}, "allowed"),
