@@ -17,7 +17,7 @@ import urllib.parse
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.sandbox import addresses, mounts
+from fuzzfarm.harness.sandbox import addresses, audit, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
 from fuzzfarm.targets.support.unpatched import Patches
@@ -68,7 +68,7 @@ class Guard:
             checks |= dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname"), self._look_up)
 
         def hook(event: str, arguments: tuple[Any, ...]) -> None:
-            if event in checks and self._active:
+            if self._active:
                 try:
                     with Patches():  # a test may have replaced the functions that resolve paths
                         checks[event](*arguments)
@@ -77,7 +77,7 @@ class Guard:
                     if BLOCKED in str(error):
                         raise
 
-        sys.addaudithook(hook)
+        audit.listen(checks, hook)
 
     @contextlib.contextmanager
     def suspended(self) -> Iterator[None]:
@@ -239,7 +239,7 @@ def _is_writable(path: str) -> bool:
 def _caller_uses_dir_fd() -> bool:
     """Return whether the function that raised the audit event names the argument `dir_fd`."""
     frame: Any = sys._getframe()
-    while frame is not None and frame.f_globals is globals():
+    while frame is not None and frame.f_globals.get("__name__") in (__name__, audit.__name__):
         frame = frame.f_back
     constants = frame.f_code.co_consts if frame is not None else ()
     return any(isinstance(names, tuple) and "dir_fd" in names for names in constants)

@@ -60,6 +60,10 @@ class Sandbox:
         """Return a line that describes the blocked attempt that caused this error, or None."""
         return None if self._guard is None else self._guard.explain(error)
 
+    def original(self, path: str) -> str:
+        """Return the real path that a path in a scratch folder stands for."""
+        return self._folders.original(path)
+
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
 

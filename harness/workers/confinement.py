@@ -67,6 +67,11 @@ def blocked_attempt(error: BaseException) -> str | None:
     return None if _sandbox is None else _sandbox.explain(error)
 
 
+def original(path: str) -> str:
+    """Return the real path that a path in the sandbox's scratch folder stands for."""
+    return path if _sandbox is None else _sandbox.original(path)
+
+
 def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None:
     """Let the guard and the supervisor attribute blocked attempts to this job and its input."""
     sandbox.job = spec.job.partition("#")[0]

@@ -14,7 +14,7 @@ from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import forks, limits, uncaught_errors
+from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
@@ -122,7 +122,7 @@ def load_job(
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
         uncaught_errors.listen()  # again, because a user's check may have imported asyncio
     forks.remember_handlers()
-    return loaded
+    return detectors.install(spec, loaded)
 
 
 def _adapter(subject: Subject, argument: str, where: str) -> Any:

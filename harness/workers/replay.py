@@ -30,7 +30,7 @@ from fuzzfarm.harness.protocol import last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import confinement, import_time, limits, startup, uncaught_errors
+from fuzzfarm.harness.workers import confinement, detectors, import_time, limits, startup, uncaught_errors
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
@@ -56,6 +56,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
     confinement.begin_executing(spec, folder)
+    detectors.select(request["check"])
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
     if input_sequences.expected(data) is not None:

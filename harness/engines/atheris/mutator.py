@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.workers import detectors
 from fuzzfarm.harness.workers.loading import Mutate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
@@ -24,6 +25,8 @@ LATE_WORD: Final = 13
 
 That is about as often as libFuzzer uses its dictionary.
 """
+PROBES: Final = 2
+"""The number of waiting probes for injection that run before each mutation."""
 PATIENCE: Final = 40
 """The number of consecutive generated inputs without a new branch after which the `Sweep` ends."""
 
@@ -88,6 +91,29 @@ def mixed(mutate: Mutate | None, ways: int, bytewise: Bytewise | None = None) ->
         return plain(made, max_size) if way == 1 and made else made
 
     return choose
+
+
+def steered(mutate: Seeded, execute: Callable[[bytes], object]) -> Seeded:
+    """Return a mutator that first executes the probes of the injection detectors that are due.
+
+    A probe is not returned as a mutation, because libFuzzer allows only a few bytes at first.
+    """
+    if detectors.current is None:
+        return mutate
+    from fuzzfarm.harness.injection.steering import RANDOM_EVERY
+
+    steering = detectors.current.steering
+    waiting = steering.waiting
+
+    def probe_and_mutate(data: bytes, max_size: int, seed: int) -> bytes:
+        if waiting or seed % RANDOM_EVERY == 0:
+            for _ in range(PROBES if waiting else 1):
+                if probe := steering.probe(lambda: (data,), seed):
+                    with steering.probing():
+                        execute(probe[0])
+        return mutate(data, max_size, seed)
+
+    return probe_and_mutate
 
 
 def _libfuzzer_mutator() -> Bytewise:

@@ -21,7 +21,7 @@ from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
-from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
+from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
     code_words,
@@ -402,7 +402,7 @@ class Engine:
             return lambda data, max_size, _seed: bytewise(data, max_size)
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
-        return mixed(self._grammar, ways, bytewise)
+        return steered(mixed(self._grammar, ways, bytewise), self._execute)
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check

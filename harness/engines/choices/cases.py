@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import inspect
 import sys
 from collections.abc import Callable, Sequence
@@ -26,7 +27,7 @@ from fuzzfarm.harness.engines.choices.internals import (
     spare_random_states,
 )
 from fuzzfarm.harness.engines.choices.outline import Outliner
-from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.harness.workers import detectors, uncaught_errors
 from fuzzfarm.targets.toolkit import hypothesis_tests
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
@@ -120,7 +121,11 @@ class Case:
 
     def _once(self, data: ConjectureData, **terms: bool) -> Status:
         try:
-            self._state.execute_once(data, **terms)
+            if detectors.current is None:
+                self._state.execute_once(data, **terms)
+            else:
+                test = functools.partial(self._state.execute_once, data, **terms)
+                detectors.current.run_test(test, lambda: data.choices)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
         except StopTest:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import random
 from collections.abc import Callable, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.choices.cases import Case, Steps
 from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback
@@ -15,7 +15,10 @@ from fuzzfarm.harness.engines.choices.pool import Entry, Pool
 from fuzzfarm.harness.engines.choices.provider import Guided, Recorder
 from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
-from fuzzfarm.harness.workers import leaks
+from fuzzfarm.harness.workers import detectors, leaks
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.steering import Steering
 
 FRESH: Final = 0.1
 """The fraction of all drawn choices that go to fully random test cases.
@@ -128,6 +131,8 @@ class Explorer:
 
         Return its data if it has a new feature, and None otherwise.
         """
+        if detectors.current is not None and self._probe(detectors.current.steering):
+            return None
         share = FRESH if self.executions > self._early else FRESH_EARLY
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
@@ -143,6 +148,14 @@ class Explorer:
             tokens = self._mutator.repair(Entry(tree_of(self._data), entry.size, latest))
             found = None if tokens is None else self.attempt(tokens)
         return found
+
+    def _probe(self, steering: Steering) -> bool:
+        """Run a test case with a canary for the injection detectors; return whether one was due."""
+        choices = steering.probe(lambda: self._data.choices, self._rng.getrandbits(32))
+        if choices is not None:
+            with steering.probing():
+                self._run(ConjectureData.for_choices(choices, observer=self._recorder()))
+        return choices is not None
 
     def _ends_at_a_sum(self) -> bool:
         """Return whether the last unequal comparison was of integers far enough apart to be

@@ -22,7 +22,7 @@ from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
-from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.harness.workers import detectors, uncaught_errors
 from fuzzfarm.targets.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.stored_choices import (
@@ -143,7 +143,11 @@ class Body:
         """Run one test case and return its failure. A rejected test case raises an exception."""
         try:
             with self._patches.applied() if self._patches else contextlib.nullcontext():
-                test(*arguments, **named)
+                if detectors.current is None:
+                    test(*arguments, **named)
+                else:
+                    values = (*arguments, *named.values())
+                    detectors.current.run_test(lambda: test(*arguments, **named), lambda: values)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
         except skips() as skip:

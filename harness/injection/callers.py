@@ -1,0 +1,93 @@
+"""Decides from the stack whether the code under test makes a call, and where."""
+
+from __future__ import annotations
+
+import functools
+import os
+from types import FrameType, TracebackType
+from typing import Final
+
+from fuzzfarm.harness.failures.ownership import is_standard
+
+_MACHINERY: Final = (
+    *("fuzzfarm.harness.", "fuzzfarm.targets.support.", "fuzzfarm.targets.toolkit."),
+    *("hypothesis.", "atheris.", "coverage."),
+    *("importlib._bootstrap", "_frozen_importlib", "zipimport.", "linecache.", "traceback."),
+    *("collections.", "dataclasses."),
+)
+"""The modules whose calls are never examined. The last two generate code from validated names."""
+_WATCH: Final = "fuzzfarm.harness.injection.watch"
+"""The module whose frame begins an execution."""
+_WORKERS: Final = ("fuzzfarm.harness.engines.atheris.mutator", "fuzzfarm.harness.workers.loading")
+"""The modules that call a user's code outside of executions."""
+_MAX_FRAMES: Final = 100
+
+
+def module_of(frame: FrameType) -> str:
+    """Return the name of a frame's module, even if that runs as `__main__`."""
+    names = frame.f_globals
+    name = str(getattr(names.get("__spec__"), "name", names.get("__name__")))
+    if name == "__main__":
+        return os.path.basename(frame.f_code.co_filename).removesuffix(".py")
+    return name
+
+
+@functools.lru_cache(maxsize=4096)
+def _role(module: str, file: str) -> str:
+    if f"{module}.".startswith(_MACHINERY) and not module.startswith("fuzzfarm.harness.tests."):
+        return "machinery"
+    is_generated = file.startswith("<") and not file.startswith("<frozen ")
+    return "library" if is_generated or is_standard(module, file) else "tested"
+
+
+def stack_of(caller: FrameType, own: tuple[str, ...]) -> tuple[list[FrameType], list[FrameType]]:
+    """Return the frames of an execution and those of the tested code in it, innermost first.
+
+    Both are empty if the call belongs to an import, to the farm or to its tools, or if it is made
+    between two executions.
+    """
+    frames: list[FrameType] = []
+    tested: list[FrameType] = []
+    frame: FrameType | None = caller
+    while frame is not None and len(frames) < _MAX_FRAMES:
+        module = module_of(frame)
+        if module == _WATCH:
+            break
+        role = _role(module, frame.f_code.co_filename)
+        if not tested and (role == "machinery" or _is_helping(module, frames, own)):
+            return [], []
+        if module in _WORKERS:
+            return [], []
+        frames.append(frame)
+        if role == "tested":
+            tested.append(frame)
+        frame = frame.f_back
+    return frames, tested
+
+
+def _is_helping(module: str, inner: list[FrameType], own: tuple[str, ...]) -> bool:
+    """Return whether an adapter of the farm uses a library that is not the subject."""
+    is_adapter = module.startswith(("fuzzfarm.targets.pyfunction.", "fuzzfarm.targets.pyharness."))
+    return is_adapter and bool(inner) and not any(is_own(frame, own) for frame in inner)
+
+
+def is_own(frame: FrameType, own: tuple[str, ...]) -> bool:
+    """Return whether a frame is in one of the modules or packages `own`."""
+    return f"{module_of(frame)}.".startswith(tuple(f"{prefix}." for prefix in own))
+
+
+def location(frames: list[FrameType], tested: list[FrameType], own: tuple[str, ...]) -> str:
+    """Return `module.function` for the innermost caller that belongs to the user's code."""
+    foreign = [it for it in tested if not module_of(it).startswith("fuzzfarm.")]
+    preferred = [it for it in foreign if is_own(it, own)] or foreign
+    frame = (preferred or [it for it in frames if is_own(it, own)] or tested)[0]
+    names = [name for name in frame.f_code.co_qualname.split(".") if not name.startswith("<")]
+    return ".".join([module_of(frame).rpartition(".")[2], *names])
+
+
+def traceback_of(frames: list[FrameType]) -> TracebackType | None:
+    """Return the traceback of an exception that would pass through these frames."""
+    entry = None
+    for frame in frames:
+        entry = TracebackType(entry, frame, frame.f_lasti, frame.f_lineno or 0)
+    return entry

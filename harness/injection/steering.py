@@ -1,0 +1,157 @@
+"""Steers the search towards injection, with probes: inputs into which a canary has been put.
+
+An input that reaches a sink is searched for the text that the sink received, and each canary is
+tried in its place. That keeps whatever let the input pass the validation in front of the sink.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import itertools
+import random
+import sys
+from collections.abc import Callable, Hashable, Iterator, Mapping
+from typing import Any, Final
+
+from fuzzfarm.harness.injection.evidence import SEVEN_BITS, as_bytes
+from fuzzfarm.harness.injection.sinks import Sink
+
+Values = tuple[Any, ...]
+"""An input: its bytes alone, or the choices of a Hypothesis test case."""
+
+RANDOM_EVERY: Final = 32
+"""The number of mutations for each probe with a canary at a random position."""
+_MAX_SITES: Final = 256
+_MAX_SEARCHED: Final = 512
+"""The number of leading bytes of an input in which the text of a sink is looked for."""
+_MAX_TEXT: Final = 1 << 14
+_FRAGMENTS: Final = 2
+"""The number of matching parts of an input that are replaced, longest first."""
+
+
+@dataclasses.dataclass(slots=True)
+class _Site:
+    """A chain of calls that ends in a sink, with the latest input that took it."""
+
+    values: Values
+    canaries: tuple[bytes, ...]
+    hits: int = 0
+    is_proven: bool = False
+
+
+class Steering:
+    """The probes of one check."""
+
+    def __init__(self, max_size_bytes: int, unseen: Mapping[str, tuple[bytes, ...]]) -> None:
+        """Create the probes.
+
+        `unseen` has the canaries for sinks that raise no audit event for an ordinary input. They
+        are tried at random while the module that is their key is imported.
+        """
+        self.waiting: collections.deque[tuple[_Site, Iterator[Values]]] = collections.deque()
+        """The systematic probes that have not run yet."""
+        self.is_probing = False
+        """Whether a probe is running. Its sinks cause no further probes."""
+        self._max_size_bytes = max_size_bytes
+        self._unseen = unseen
+        self._sites: dict[Hashable, _Site] = {}
+        self._rng = random.Random()
+
+    def reached(self, key: Hashable, sink: Sink, values: Values) -> None:
+        """Record that an input has reached a sink, and plan probes at ever longer intervals."""
+        if self.is_probing or not sink.canaries:
+            return
+        if key not in self._sites and len(self._sites) < _MAX_SITES:
+            self._sites[key] = _Site(values, sink.canaries)
+        if site := self._sites.get(key):
+            site.values = values
+            site.hits += 1
+            if site.hits.bit_count() == 1 and not site.is_proven:
+                self.waiting.append((site, _substituted(values, sink)))
+
+    def proven(self, key: Hashable) -> None:
+        """Stop probing a site, because its injection has been found."""
+        self._sites.setdefault(key, _Site((), ())).is_proven = True
+
+    def is_proven(self, key: Hashable) -> bool:
+        """Return whether an injection has been found at a site."""
+        return key in self._sites and self._sites[key].is_proven
+
+    def probe(self, values: Callable[[], Values], seed: int) -> Values | None:
+        """Return the next probe, or None. `values` returns any input from the corpus."""
+        while self.waiting:
+            site, probes = self.waiting.popleft()
+            made = None if site.is_proven else next(filter(self._fits, probes), None)
+            if made is not None:
+                self.waiting.append((site, probes))
+                return made
+        return self._random(values(), seed) if seed % RANDOM_EVERY == 0 else None
+
+    @contextlib.contextmanager
+    def probing(self) -> Iterator[None]:
+        """Return the context in which to run a probe."""
+        self.is_probing = True
+        try:
+            yield
+        finally:
+            self.is_probing = False
+
+    def _random(self, values: Values, seed: int) -> Values | None:
+        options = [(it.values, it.canaries) for it in self._sites.values() if not it.is_proven]
+        options += [(values, it) for module, it in self._unseen.items() if module in sys.modules]
+        if not options:
+            return None
+        rng = self._rng
+        rng.seed(seed)
+        values, choices = rng.choice(options)
+        texts = [at for at, value in enumerate(values) if isinstance(value, str | bytes)]
+        if not texts:
+            return None
+        index, canary = rng.choice(texts), rng.choice(choices)
+        data = as_bytes(values[index])
+        start = rng.choice((0, len(data), rng.randint(0, len(data)), rng.randint(0, len(data))))
+        end = rng.choice((start, start + len(canary), len(data), rng.randint(start, len(data))))
+        # With a first byte that is odd, `FuzzedDataProvider` reads the rest as ASCII.
+        head = data[:start] or rng.choice((b"", b"", b"1"))
+        made = _with(values, index, head + canary + data[end:])
+        return made if self._fits(made) else None
+
+    def _fits(self, values: Values) -> bool:
+        sizes = (len(value) for value in values if isinstance(value, str | bytes))
+        return sum(sizes) <= self._max_size_bytes
+
+
+def _substituted(values: Values, sink: Sink) -> Iterator[Values]:
+    """Yield the input with each canary in place of, before and after the text that the sink got."""
+    text = as_bytes(sink.text[:_MAX_TEXT]).translate(SEVEN_BITS).lower()
+    datas = {at: as_bytes(it) for at, it in enumerate(values) if isinstance(it, str | bytes)}
+    found = [(at, *span) for at, data in datas.items() for span in _fragments(data, text)]
+    found.sort(key=lambda it: it[1] - it[2])
+    # The sink may have received an empty part of the input, which is usually its end.
+    ends = [(at, len(data), len(data)) for at, data in datas.items()]
+    for index, start, end in found[:_FRAGMENTS] or ends[-_FRAGMENTS:]:
+        data = datas[index]
+        middle = (start + end) // 2
+        spans = dict.fromkeys(((start, end), (end, end), (start, start), (middle, middle)))
+        for (first, last), canary in itertools.product(spans, sink.canaries):
+            yield _with(values, index, data[:first] + canary + data[last:])
+
+
+def _fragments(data: bytes, text: bytes) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of each longest part of the data that occurs in the text."""
+    data = data[:_MAX_SEARCHED].translate(SEVEN_BITS).lower()
+    start = 0
+    while start < len(data):
+        end = start
+        while end < len(data) and data[start : end + 1] in text:
+            end += 1
+        if end > start:
+            yield start, end
+        start = max(end, start + 1)
+
+
+def _with(values: Values, index: int, data: bytes) -> Values:
+    value = data.decode(errors="ignore") if isinstance(values[index], str) else data
+    return (*values[:index], value, *values[index + 1 :])
