@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.masking import mask
@@ -32,7 +33,9 @@ def verdict(crash: Crash) -> str:
     name = crash.package if crash.versions else ""
     if crash.kind == "oracle":
         subject = name or "the subject"
-        return f"a disagreement between {subject} and the check's oracle; either may be wrong"
+        return injection.attribution(crash.title, subject) or (
+            f"a disagreement between {subject} and the check's oracle; either may be wrong"
+        )
     event = _EVENTS.get(crash.kind, "the check failed")
     if not name:
         return event

@@ -102,12 +102,16 @@ class Watch:
         if self._outcome is not None:
             self._conclude()
 
+    def close(self) -> None:
+        """Let all later calls of this process pass."""
+        self._input = None
+
     def _conclude(self) -> None:
         outcome, self._outcome = self._outcome, None
         self._late.clear()  # errors that follow from the stopped call are not the subject's
         if isinstance(outcome, Violation):
             raise outcome
-        remarks.remark("inputs stopped before a dangerous call")
+        remarks.remark("dangerous calls not executed")
         if outcome:
             remarks.untested(outcome)
 

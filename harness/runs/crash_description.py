@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
@@ -182,7 +183,9 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
 def _attribution(found: CrashTold) -> str:
     """Return what the finding means for the package. Only an exception or a crash proves a bug."""
     if found.kind == "oracle":
-        return f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
+        return injection.attribution(found.title, found.whose) or (
+            f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
+        )
     if found.kind in ("hang", "memory", "leak"):
         return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"

@@ -11,6 +11,31 @@ KINDS: Final = ("shell", "eval", "pickle", "path")
 """The names of the detectors, as in `Check.detect` and `--no-detect`."""
 ALL: Final = "all"
 """The value of `--no-detect` that stands for every detector."""
+FINDINGS: Final = {
+    "command injection": "shell",
+    "code injection": "eval",
+    "pickle injection": "pickle",
+    "marshal injection": "pickle",
+    "path traversal": "path",
+}
+"""The detector of each finding. A violation's key is the finding, ` in ` and the location."""
+
+
+def detector_of(key: str) -> str:
+    """Return the detector that reports violations with this key, or "" if none does.
+
+    >>> detector_of("code injection in formulas.evaluate"), detector_of("the sum is wrong")
+    ('eval', '')
+    """
+    finding, separator, _ = key.partition(" in ")
+    return FINDINGS.get(finding, "") if separator else ""
+
+
+def attribution(title: str, subject: str) -> str:
+    """Return what a crash means for the subject if its title names an injection, or else ""."""
+    if title.partition(":")[0] not in FINDINGS:
+        return ""
+    return f"a security bug in {subject} or in its caller, unless this input is always trusted"
 
 
 def unknown_kind(kinds: Iterable[str]) -> str:

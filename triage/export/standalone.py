@@ -30,7 +30,7 @@ from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Found, Regis
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import injection, input_sequences
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
@@ -39,6 +39,7 @@ from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
+_DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
@@ -58,6 +59,16 @@ class _Case:
     @property
     def test(self) -> str:
         return f"test_{self.crash.id.replace('-', '_')}"
+
+    @property
+    def detector(self) -> str:
+        """The injection detector that reported the crash, which the test needs too, or ""."""
+        return injection.detector_of(self.crash.example.failure.about)
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The functions that the test calls."""
+        return (self.check.check, self.subject.adapter, *[_DETECTING] * bool(self.detector))
 
     @property
     def is_row(self) -> bool:
@@ -80,7 +91,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
             "so that every run checks it"
         )
     case = _case(crash, registry)
-    wanted = (_start(case.check.check), _start(case.subject.adapter))
+    wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
     *before, last = input_sequences.split(crash.data)
     constants = {"DATA": of_bytes(last)}
@@ -203,8 +214,10 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
 
 def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
-    references = (case.check.check, case.subject.adapter)
-    check, adapter = (reference.partition(":")[2] for reference in references)
+    references = case.references
+    check, adapter = (reference.partition(":")[2] for reference in references[:2])
+    if case.detector:
+        check = f"detecting({check}, {(case.detector,)!r}, {case.check.roots!r})"
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
     if flat:
         return isolated.Calls((), made, check, behind=case.is_row)

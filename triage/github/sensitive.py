@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.injection import detector_of
 
 HARMLESS_SIGNALS = frozenset(
     {
@@ -55,6 +56,8 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
         return f"native code crashed with {kind}, which may be a memory error"
     if _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
+    if failure.kind == "oracle" and (detector := detector_of(failure.about)):
+        return f"the injection detector `{detector}` reported it"
     if failure.kind == "oracle" and (found := _WORDS.search(failure.about)):
         return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
