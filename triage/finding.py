@@ -5,11 +5,10 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.targets.toolkit import injection, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe
 

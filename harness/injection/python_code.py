@@ -16,6 +16,7 @@ _HARMFUL: Final = frozenset(
     (
         *("__import__", "__builtins__", "__globals__", "__subclasses__", "eval", "exec", "open"),
         *("breakpoint", "exit", "quit", "input", "help", "os", "subprocess", "shutil", "sys"),
+        *("pathlib", "Path", "io", "socket", "ctypes", "importlib", "builtins", "system"),
     )
 )
 """The names through which code from the input could affect more than its own result."""

@@ -153,7 +153,9 @@ class Watch:
         if not isinstance(self._outcome, Violation):
             name, description = sink.proof
             detail = f"{description}\n  not executed: {event} {shown(sink.text)}"
-            found = Violation(name, detail, key=f"{name} in {callers.location(frames, tested, own)}")
+            found = Violation(
+                name, detail, key=f"{name} in {callers.location(frames, tested, own)}"
+            )
             self._outcome = found.with_traceback(callers.traceback_of(frames))
             self._late.append(found)
         return True

@@ -7,7 +7,6 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
@@ -15,7 +14,7 @@ from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets.support.masking import hidden
-from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 
 MOST_LETTERS: Final = 70
 """The number of characters that are shown of an input or of a line of code."""

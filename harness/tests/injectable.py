@@ -29,7 +29,12 @@ class Record:
     text: str
 """
 
-COMMAND, CODE, PICKLE, PATH = "command injection", "code injection", "pickle injection", "path traversal"
+COMMAND, CODE, PICKLE, PATH = (
+    "command injection",
+    "code injection",
+    "pickle injection",
+    "path traversal",
+)
 FLAWED = {
     "system": (COMMAND, 'os.system("true " + text)'),
     "single_quotes": (COMMAND, """os.popen(f"true '{text}' -v").close()"""),

@@ -19,11 +19,11 @@ from fuzzfarm.harness.tests import injectable
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.harness.tests.injectable import project_of
 from fuzzfarm.harness.tests.projects import Project, write_target
+from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.injection import limits_of
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.triage.github import sensitive
-from fuzzfarm.targets.discovery.registry import discover
 
 FLAWED = injectable.FLAWED | injectable.FLAWED_WITH_ROOT
 CORRECT = injectable.CORRECT | injectable.CORRECT_WITH_ROOT
@@ -107,7 +107,7 @@ def test_a_harmful_input_is_not_executed(tmp_path: pathlib.Path, name: str) -> N
     body, data = {
         "swallowed": (FLAWED["swallowed"][1], f"a; touch {marker}".encode()),
         "code": ("eval(text)", f"open({str(marker)!r}, 'w')".encode()),
-        "unpickled": ("pickle.loads(data)", pickle.dumps(Harmful(marker))),
+        "unpickled": ("pickle.loads(data)", pickle.dumps(Harmful(marker), protocol=0)),
         "written": ("open(os.path.join(ROOT, text), 'w')", b"../marker"),
     }[name]
     project = project_of(tmp_path, {name: body})
@@ -173,7 +173,8 @@ def test_a_property_can_opt_in_and_a_fuzz_check_can_opt_out(tmp_path: pathlib.Pa
         "def adapter(): pass\n"
         "def pairs(): return st.tuples(st.integers(), st.text())\n"
         "def check(value, subject):\n"
-        "    with contextlib.suppress(Exception): eval(value[1] if type(value) is tuple else value)\n"
+        "    with contextlib.suppress(Exception):\n"
+        "        eval(value[1] if type(value) is tuple else value)\n"
     )
     checks = (
         "{'on': Property('mine.code:pairs', 'mine.code:check', 'safe', detect=('eval',)),"
@@ -222,7 +223,9 @@ def test_the_reader_of_command_lines_agrees_with_the_shell(
         (programs / name).write_text(f"#!/bin/sh\n{body}\n")
         (programs / name).chmod(0o755)
     variables = {"PATH": f"{programs}:/usr/bin:/bin"}
-    subprocess.run(["sh", "-c", line], cwd=tmp_path, env=variables, capture_output=True, check=False)
+    subprocess.run(
+        ["sh", "-c", line], cwd=tmp_path, env=variables, capture_output=True, check=False
+    )
     script = shell_syntax.of_line(line)
     assert (script.is_complete and "X" in script.programs) == (tmp_path / "ran").exists()
 

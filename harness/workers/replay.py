@@ -30,7 +30,14 @@ from fuzzfarm.harness.protocol import last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import confinement, detectors, import_time, limits, startup, uncaught_errors
+from fuzzfarm.harness.workers import (
+    confinement,
+    detectors,
+    import_time,
+    limits,
+    startup,
+    uncaught_errors,
+)
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
