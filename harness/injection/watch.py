@@ -84,7 +84,7 @@ class Watch:
             try:
                 result = run(data, subject)
             except BaseException:
-                if self._outcome is None:
+                if not self._has_stopped():
                     raise
                 result = None
             return result if self._outcome is None else self._conclude()
@@ -97,14 +97,17 @@ class Watch:
         try:
             test()
         except BaseException:
-            if self._outcome is None:
+            if not self._has_stopped():
                 raise
-        if self._outcome is not None:
+        if self._has_stopped():
             self._conclude()
 
     def close(self) -> None:
         """Let all later calls of this process pass."""
         self._input = None
+
+    def _has_stopped(self) -> bool:
+        return self._outcome is not None
 
     def _conclude(self) -> None:
         outcome, self._outcome = self._outcome, None

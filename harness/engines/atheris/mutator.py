@@ -93,24 +93,33 @@ def mixed(mutate: Mutate | None, ways: int, bytewise: Bytewise | None = None) ->
     return choose
 
 
-def steered(mutate: Seeded, execute: Callable[[bytes], object]) -> Seeded:
+def steered(
+    mutate: Seeded, execute: Callable[[bytes], object], max_len: int, at_limit: Callable[[], None]
+) -> Seeded:
     """Return a mutator that first executes the probes of the injection detectors that are due.
 
     A probe is not returned as a mutation, because libFuzzer allows only a few bytes at first.
+    libFuzzer does not count probes, so `at_limit` must end the process after its last execution.
     """
     if detectors.current is None:
         return mutate
     from fuzzfarm.harness.injection.steering import RANDOM_EVERY
 
     steering = detectors.current.steering
-    waiting = steering.waiting
+    waiting, has_probed = steering.waiting, False
 
     def probe_and_mutate(data: bytes, max_size: int, seed: int) -> bytes:
+        nonlocal has_probed
         if waiting or seed % RANDOM_EVERY == 0:
             for _ in range(PROBES if waiting else 1):
-                if probe := steering.probe(lambda: (data,), seed):
+                probe = steering.probe(lambda: (data,), seed)
+                if probe is not None and len(probe[0]) <= max_len:
+                    at_limit()
+                    has_probed = True
                     with steering.probing():
                         execute(probe[0])
+        if has_probed:
+            at_limit()
         return mutate(data, max_size, seed)
 
     return probe_and_mutate

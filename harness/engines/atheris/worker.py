@@ -19,9 +19,10 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
+from fuzzfarm.harness.engines.atheris import libfuzzer_options
+from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
-from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
+from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
@@ -98,7 +99,7 @@ class Engine:
         self._failed: bytes | None = None
         """The coverage counters of the last failing execution."""
         self._switch = Compares(loaded.own).switch
-        self._has_coverage = self._has_probed = False
+        self._has_coverage = False
         self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
         self._memory = last_input.create(self._folder, loaded.check.max_size_bytes)
         self._execute, self._count, self._once = self._make_execute()
@@ -170,10 +171,6 @@ class Engine:
             leaks.watch.look()
         if executions == self._runs > 1:  # libFuzzer ends the process without a warning
             self.report()
-        if executions > self._runs > 1 and self._has_probed:
-            self._leave(signal.SIGTERM, None)
-        if executions == self._runs:
-            return executions + 1
         following = (1 << executions.bit_length(), executions - executions % STRETCH + STRETCH)
         return min((*following, self._runs) if self._runs > executions else following)
 
@@ -384,7 +381,7 @@ class Engine:
         settings = Settings(
             runs=self._runs,
             max_size=self._max_len,
-            patience=PATIENCE if self._grammar is None else 0,
+            patience=self._patience,
             words=dictionaries.read(self._dictionary()),
             own=self._loaded.own,
             mutator=self._mutator,
@@ -428,43 +425,25 @@ class Engine:
             path = self._spec.dictionary
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
-        return steered(self._harness.mutator(usual) if self._harness else usual, self._probe)
+        usual = self._harness.mutator(usual) if self._harness else usual
+        return steered(usual, self._execute, self._max_len, self._leave_at_limit)
 
-    def _probe(self, data: bytes) -> None:
-        """Execute an input of the injection detectors, which the fuzzer does not count."""
-        if len(data) <= self._max_len:
-            self._has_probed = True
-            self._execute(data)
+    def _leave_at_limit(self) -> None:
+        if self._count() >= self._runs > 1:
+            self._leave(signal.SIGTERM, None)
 
     def _arguments(self) -> list[str]:
-        spec, check = self._spec, self._loaded.check
-        by_clock = not (spec.plain_mutations or spec.steady)
         arguments = [
-            "fuzzfarm",
-            f"-seed={spec.seed % 0xFFFFFFFF or 1}",
-            f"-max_len={check.max_size_bytes}",
-            f"-runs={self._runs}",
-            f"-timeout={NEVER}",
-            f"-report_slow_units={NEVER}",
-            "-rss_limit_mb=0",
-            "-close_fd_mask=2",
-            f"-reload={int(by_clock)}",
-            # An input that takes a hundred times as long as others must be mutated less often.
-            f"-entropic_scale_per_exec_time={int(by_clock)}",
-            f"-len_control={PATIENCE if self._grammar is None else 0}",
-            f"-artifact_prefix={spec.folder}/",
-            *NO_HANDLERS,
+            *libfuzzer_options.usual(self._spec, self._max_len, self._runs, self._patience),
             *(self._harness.flags() if self._harness else ()),
+            f"-dict={self._dictionary()}",
+            *(self._intake.options if self._intake else ()),
         ]
-        arguments.append(f"-dict={self._dictionary()}")
-        if self._intake is not None:
-            arguments += self._intake.options
-        if spec.steady:  # libFuzzer would read the seeds in arbitrary directory order
-            for folder in spec.seeds:
-                names = sorted(path.name for path in pathlib.Path(folder).iterdir())
-                arguments += seed_inputs(spec.folder, folder, names)
-            return [*arguments, spec.corpus]
-        return [*arguments, spec.corpus, *spec.seeds]
+        return ["fuzzfarm", *arguments, *libfuzzer_options.inputs(self._spec)]
+
+    @property
+    def _patience(self) -> int:
+        return PATIENCE if self._grammar is None else 0
 
 
 def _entries(path: str) -> str:
