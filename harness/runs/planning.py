@@ -7,6 +7,7 @@ import hashlib
 import os
 import pathlib
 import secrets
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -20,8 +21,9 @@ from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
-from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
+from fuzzfarm.targets.discovery.project_code import is_discovered, own_code, with_settings
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -53,7 +55,7 @@ def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
     named, folders = libfuzzer_arguments.divided(request.selections)
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
-    selections = selected(named, tuple(map(str, request.pytest)), flags)
+    selections = selected(named, tuple(map(str, request.pytest)), flags, warn)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
     seeds = (*folders, *map(pathlib.Path, request.seeds))
     for folder in seeds:
@@ -87,29 +89,40 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
         elsewhere=request.home is not None,
         scale=float(request.scale),
         executions=request.executions,
+        optional=frozenset() if request.selections or request.pytest else optional(jobs),
         fail_on=tuple(request.fail_on),
     )
     return Plan(home, jobs, options, next(iter(folders), None))
 
 
 def selected(
-    selections: tuple[str, ...], suites: tuple[str, ...], options: CodeOptions | None = None
+    selections: tuple[str, ...],
+    suites: tuple[str, ...],
+    options: CodeOptions | None = None,
+    warn: Callable[[str], object] = lambda line: print(line, file=sys.stderr),
 ) -> tuple[str, ...]:
-    """Return the given selections, or else all targets and tests of the project.
+    """Return the given selections, or else all targets, harnesses, functions and tests of the
+    project.
 
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        selections = own_targets(discover())
+        code = (text for own in own_code(warn, options) for text in own.selections)
+        selections = (*own_targets(discover()), *code)
         suites = own_tests()
     if not selections and not suites:
         raise FarmError(
             "nothing is selected, and this project has no targets: name a built-in target (fuzz "
-            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), or create a target "
-            "with fuzz new NAME"
+            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), find functions to "
+            "fuzz with fuzz suggest, or create a target with fuzz new NAME"
         )
-    named = (one for text in selections for one in selections_of(text, options))
+    named = (one for text in selections for one in with_settings(text, options))
     return (*named, *map(suite_of, suites))
+
+
+def optional(jobs: Sequence[Job]) -> frozenset[str]:
+    """Return the names of the default jobs that run harnesses which the settings do not name."""
+    return frozenset(job.name for job in jobs if is_discovered(job.selected))
 
 
 def seed_of(given: int | str | None) -> int:
