@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import os
 import re
-import tempfile
 from collections.abc import Callable, Iterable
 from types import FrameType
 from typing import Any, Final
@@ -79,6 +78,8 @@ class Paths:
         real = self._resolved(path)
         if any(is_within(real, root) for root in self._roots):
             return "", False
+        import tempfile  # few checks have roots, and the import is slow
+
         temporary = self._resolved(tempfile.gettempdir())
         is_scratch = is_within(real, temporary) and not _PARENT.search(path)
         if is_scratch and not any(is_within(root, temporary) for root in self._roots):

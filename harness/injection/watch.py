@@ -31,8 +31,8 @@ _SITE_DEPTH: Final = 3
 Examine = Callable[..., Sink | None]
 
 
-class Stopped(SystemExit):
-    """The exception that replaces a dangerous call. Threads end silently with a `SystemExit`."""
+class Stopped(BaseException):
+    """The exception that replaces a dangerous call in the main thread."""
 
 
 class Settings(NamedTuple):
@@ -130,7 +130,9 @@ class Watch:
         finally:
             self._examining.discard(thread)
         if stops:
-            raise Stopped("fuzzfarm stopped a call that the input controls")
+            # Another thread may outlive the execution, and only SystemExit ends it silently.
+            is_main = thread == threading.main_thread().ident
+            raise (Stopped if is_main else SystemExit)("fuzzfarm stopped a call that the input controls")
 
     def _stops(self, event: str, arguments: tuple[Any, ...], caller: FrameType) -> bool:
         """Examine a call, record the outcome, and return whether the call must not run."""
