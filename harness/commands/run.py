@@ -44,6 +44,16 @@ LIBFUZZER = (
     "Set a libFuzzer flag for the harnesses, such as max_len=100. Can be repeated. libFuzzer's own "
     "spelling, -max_len=100, works too."
 )
+ALLOW = "Treat this exception class as a function's deliberate rejection, too. Can be repeated."
+ONLY_ALLOW = "Treat only this exception class as a function's rejection. Can be repeated."
+INVERSE = "Check that a round trip through the function and this one preserves the value."
+SAME_AS = (
+    "Check that the function agrees with this one, which may be of another release: "
+    "MODULE:FUNCTION[@PACKAGE==VERSION]."
+)
+FORMAT = "Generate a function's input with a built-in grammar, such as json, toml, sql or cron."
+ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
+NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
@@ -64,6 +74,13 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
 @click.option("--libfuzzer", multiple=True, metavar="NAME=VALUE", help=LIBFUZZER)
+@click.option("--allow", multiple=True, metavar="EXCEPTION", help=ALLOW)
+@click.option("--only-allow", multiple=True, metavar="EXCEPTION", help=ONLY_ALLOW)
+@click.option("--inverse", metavar="MODULE:FUNCTION", help=INVERSE)
+@click.option("--same-as", metavar="MODULE:FUNCTION", help=SAME_AS)
+@click.option("--format", metavar="NAME", help=FORMAT)
+@click.option("--root", "roots", multiple=True, type=pathlib.Path, metavar="DIR", help=ROOT)
+@click.option("--no-detect", multiple=True, metavar="KIND", help=NO_DETECT)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)

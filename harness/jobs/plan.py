@@ -12,6 +12,7 @@ from fuzzfarm.harness.engines.registry import engine_named, engine_of, require_u
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.jobs.other_release import with_other_release
 from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import Registry
@@ -118,7 +119,7 @@ class Job:
             waits_for_server=forking.waits_for_server,
             memory_limit=engine.capabilities.memory_limit,
             tests_project=engine.capabilities.tests_project,
-            described=subjects.to_json(self.selected.subject),
+            described=subjects.to_json(with_other_release(self.selected.subject, self.home)),
         )
 
     def sandbox(self) -> str:
@@ -178,6 +179,8 @@ def make_jobs(
         Job(item, _environment(item, home, extra), extra, asked_engine=engine, home=home.root)
         for item in selected
     ]
+    for job in single:
+        with_other_release(job.selected.subject, job.home)  # report a wrong version only once
     for job in single[:1]:
         job.sandbox()  # a mistake in the settings is reported before anything starts
     for path in dict.fromkeys(job.dictionary for job in single if job.selected.is_users):

@@ -93,6 +93,8 @@ class Progress(NamedTuple):
     """The number of executions in this process that gave no verdict, by reason."""
     scenario: str = ""
     """The scenario that is running, if the check is a suite of scenarios."""
+    rejections: dict[str, int] | None = None
+    """The number of inputs that the subject rejected on purpose in this process, by rejection."""
 
 
 INITIAL: Final = "initial"

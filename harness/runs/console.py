@@ -21,6 +21,7 @@ from fuzzfarm.harness.runs.events import (
     Said,
     WorkerDied,
 )
+from fuzzfarm.harness.runs.job_names import shortened
 from fuzzfarm.harness.runs.options import ENDLESS_S
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
@@ -51,10 +52,11 @@ class Console:
         self._end_s: float | None = None
         """The time at which the budget ends, or None if the run is not limited by time."""
         self._jobs: tuple[str, ...] = ()
+        self._names: dict[str, str] = {}
 
     def hear(self, said: Said) -> None:
         """Show one event."""
-        job = said.job or ""
+        job = self._names.get(said.job or "", said.job or "")
         self._heard.note(job, said.event)
         match said.event:
             case RunStarted() as started:
@@ -87,7 +89,8 @@ class Console:
         self._began_s = time.monotonic()
         if started.executions is None and started.budget_s < ENDLESS_S:
             self._end_s = time.monotonic() + started.budget_s
-        self._jobs = started.jobs
+        self._names = shortened(started.jobs)
+        self._jobs = tuple(self._names.values())
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
         if started.executions is not None:
             how_long = f"for {started.executions:,} executions each"
@@ -96,7 +99,7 @@ class Console:
         jobs = counted(len(started.jobs), "job")
         python = f", {started.python}" if started.python else ""
         self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}{python}")
-        for job in started.jobs:
+        for job in self._jobs:
             self._state[job] = "waiting"
         if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):
             from fuzzfarm.harness.runs.live_table import open_screen  # it takes long to import

@@ -245,6 +245,8 @@ class JobFinished(NamedTuple):
     """A warning for the user, for example about state machine rules that never ran, or ""."""
     blocked_executions: int = 0
     """The number of executions that the sandbox ended, accurate to within one percent."""
+    rejections: tuple[dict[str, Any], ...] = ()
+    """The errors with which a function rejected input on purpose, with their counts."""
 
 
 class RunFinished(NamedTuple):

@@ -15,7 +15,7 @@ from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.runs import libfuzzer_arguments
+from fuzzfarm.harness.runs import code_options, libfuzzer_arguments
 from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
@@ -55,7 +55,9 @@ def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
     named, folders = libfuzzer_arguments.divided(request.selections)
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
-    selections = selected(named, tuple(map(str, request.pytest)), flags, warn)
+    given = {**flags, **code_options.options_of(request)}
+    selections = selected(named, tuple(map(str, request.pytest)), given, warn)
+    code_options.require_use(request, selections)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
     seeds = (*folders, *map(pathlib.Path, request.seeds))
     for folder in seeds:

@@ -48,6 +48,20 @@ class RunRequest:
     """Folders of additional seed inputs."""
     libfuzzer: Sequence[str] = ()
     """libFuzzer flags for the harnesses, each as `NAME=VALUE`."""
+    allow: Sequence[str] = ()
+    """Exception classes that count as a function's rejections, in addition to the usual ones."""
+    only_allow: Sequence[str] = ()
+    """Exception classes that count as a function's rejections, instead of the usual ones."""
+    inverse: str | None = None
+    """The function that undoes the selected function, for a round trip."""
+    same_as: str | None = None
+    """The function that must agree with the selected function."""
+    format: str | None = None
+    """Name of the grammar that generates a function's input."""
+    roots: Sequence[str | os.PathLike[str]] = ()
+    """Folders that the paths which a function or harness opens must stay in."""
+    no_detect: Sequence[str] = ()
+    """Injection detectors to turn off for functions and harnesses."""
     home: str | os.PathLike[str] | None = None
     """The state directory. The default is `$FUZZ_HOME`, or else `.fuzz`."""
     consent: bool = False
@@ -163,6 +177,13 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "pins": ("--with", (str,), "a list of strings"),
     "seeds": ("--seeds", _PATH, "a list of paths"),
     "libfuzzer": ("--libfuzzer", (str,), "a list of strings"),
+    "allow": ("--allow", (str,), "a list of strings"),
+    "only_allow": ("--only-allow", (str,), "a list of strings"),
+    "inverse": ("--inverse", (str,), "a string"),
+    "same_as": ("--same-as", (str,), "a string"),
+    "format": ("--format", (str,), "a string"),
+    "roots": ("--root", _PATH, "a list of paths"),
+    "no_detect": ("--no-detect", (str,), "a list of strings"),
     "home": ("--home", _PATH, "a path"),
     "consent": ("--yes", (bool,), "true or false"),
     "fail_on": ("--fail-on", (str,), "a list of strings"),
@@ -170,7 +191,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "python": ("--python", _PATH, "a path"),
 }
 """For each field: its option, the types of its value or of its items, and their description."""
-_LISTS: Final = frozenset({"selections", "pytest", "pins", "seeds", "libfuzzer", "fail_on"})
+_LISTS: Final = frozenset(name for name, it in _FIELDS.items() if it[2].startswith("a list"))
 
 
 def _normalized(name: str, value: Any) -> Any:

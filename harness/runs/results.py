@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs import health
+from fuzzfarm.harness.runs import health, rejections
 from fuzzfarm.harness.runs.estimate import chance_next_hour
 from fuzzfarm.harness.runs.events import JobFinished, JobNotTested, RunFinished
 from fuzzfarm.harness.runs.findings import Findings
@@ -35,6 +35,7 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
         silent_exemptions=tuple(sorted(totals.silent or ())),
         note=totals.note,
         blocked_executions=totals.blocked,
+        rejections=rejections.records(totals.rejections),
     )
 
 

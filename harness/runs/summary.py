@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections import Counter
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
-from fuzzfarm.harness.runs import blocked
+from fuzzfarm.harness.runs import blocked, rejections
 from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
     PRIVATE,
@@ -94,6 +94,8 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
             yield f"  {_more(end)}"
         if end.note:
             yield f"  {end.note}"
+        if job.partition("#")[0] == job:
+            yield from rejections.lines(*_rejections(heard, job))
     yield from shortcomings(heard)
     if idle:
         yield idle
@@ -106,6 +108,12 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
             "that you can test"
         )
     yield _last(run)
+
+
+def _rejections(heard: Heard, job: str) -> tuple[list[dict[str, Any]], int]:
+    """Return the rejections and the number of executions of all workers of a job."""
+    ends = [end for name, end in heard.finished.items() if name.partition("#")[0] == job]
+    return [it for end in ends for it in end.rejections], sum(end.executions for end in ends)
 
 
 def shortcomings(heard: Heard) -> Iterator[str]:

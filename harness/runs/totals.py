@@ -35,10 +35,15 @@ class Totals:
     _untested_before: collections.Counter[str] = dataclasses.field(
         default_factory=collections.Counter
     )
+    rejections: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    """Inputs that the subject rejected on purpose, by rejection."""
+    _rejections_before: collections.Counter[str] = dataclasses.field(
+        default_factory=collections.Counter
+    )
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""
-        self._untested_before = self.untested
+        self._untested_before, self._rejections_before = self.untested, self.rejections
 
     def begin_again(self) -> None:
         """Reset the failure counts, because the job restarts with different exclusions."""
@@ -58,5 +63,6 @@ class Totals:
         )
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
+        self.rejections = self._rejections_before + collections.Counter(progress.rejections)
         silent = frozenset(progress.silent)
         self.silent = silent if self.silent is None else self.silent & silent

@@ -110,7 +110,11 @@ def _decoder(parameter: Parameter, unhinted: Form | None) -> Decode:
         return lambda field: [_chosen(values, field)]
     members = hints.members(parameter.hint)
     is_open = hints.is_open(parameter.hint)
-    form = unhinted if is_open and parameter.is_required else next(iter(hints.forms(parameter.hint)), None)
+    form = (
+        unhinted
+        if is_open and parameter.is_required
+        else next(iter(hints.forms(parameter.hint)), None)
+    )
     decode: Decode
     if form is not None:
         decode = lambda field: [Content(form, field)]  # noqa: E731 - one of several alternatives

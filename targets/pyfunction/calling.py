@@ -130,7 +130,9 @@ def check_typed(data: DataObject, subject: Prepared) -> None:
 def _copied(arguments: Arguments) -> Arguments:
     """Return arguments that a call may change without affecting the next call."""
     try:
-        return {key: it if type(it) is Content else copy.deepcopy(it) for key, it in arguments.items()}
+        return {
+            key: it if type(it) is Content else copy.deepcopy(it) for key, it in arguments.items()
+        }
     except (TypeError, copy.Error):  # such as a generator
         return arguments
 

@@ -125,7 +125,9 @@ def _statements(body: Sequence[ast.AST]) -> Iterator[ast.AST]:
         yield node
         if not isinstance(node, _Function | ast.ClassDef):
             blocks = (ast.stmt, ast.ExceptHandler, ast.match_case)
-            yield from _statements([it for it in ast.iter_child_nodes(node) if isinstance(it, blocks)])
+            yield from _statements(
+                [it for it in ast.iter_child_nodes(node) if isinstance(it, blocks)]
+            )
 
 
 def _assigned(node: ast.AST, name: str) -> ast.expr | None:

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.pyfunction import TARGET, formats, locating, names
+from fuzzfarm.targets.pyfunction import TARGET, formats, locating, names, seeds
 from fuzzfarm.targets.pyfunction.definitions import Sources
 from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.pyfunction.naming import FOLDER, PACKAGE
@@ -33,6 +33,7 @@ def collect(subject: Subject) -> Iterator[bytes]:
     assert subject.described is not None, "`describe` made the subject"
     if name := subject.described.settings["format"]:
         yield from formats.FORMATS[name].seed_inputs()
+    yield from seeds.collect(subject)
 
 
 @functools.cache

@@ -120,7 +120,9 @@ def _round_trip(writer: Writer, trip: RoundTrip, arguments: Arguments, call: str
     given = arguments[trip.subject]
 
     def inverted(value: str) -> str:
-        text = writer.call(trip.inverse, trip.inverse_arguments(arguments, Code(value), Code("file")))
+        text = writer.call(
+            trip.inverse, trip.inverse_arguments(arguments, Code(value), Code("file"))
+        )
         if trip.file is None:
             return text
         maker = writer.name("io", type(trip.new_file()).__name__)

@@ -121,4 +121,12 @@ def _forms(hint: Any) -> tuple[Form, ...]:
 
 def _is_standard(thing: object) -> bool:
     module = str(getattr(thing, "__module__", "")).partition(".")[0].lstrip("_")
-    return module in ("builtins", "collections", "io", "os", "pathlib", "typing", "typing_extensions")
+    return module in (
+        "builtins",
+        "collections",
+        "io",
+        "os",
+        "pathlib",
+        "typing",
+        "typing_extensions",
+    )

@@ -87,7 +87,9 @@ def _candidates(plan: Plan) -> Iterator[Plan]:
     """Yield the plans to try, with the most likely one first."""
     name = plan.main.name.lower() if plan.main else ""
     likely = (
-        (Form.BYTES,) if _BYTES_NAME.fullmatch(name) else hints.FILES * bool(_FILE_NAME.fullmatch(name))
+        (Form.BYTES,)
+        if _BYTES_NAME.fullmatch(name)
+        else hints.FILES * bool(_FILE_NAME.fullmatch(name))
     )
     has_unhinted = any(it.is_required and hints.is_open(it.hint) for it in plan.decoders)
     for form in plan.forms or dict.fromkeys((*likely, *_OPEN)):

@@ -32,7 +32,9 @@ _DEFECTS: Final = (AssertionError, MemoryError, RecursionError, SystemError, Nam
 _OF_COMPILED_CODE: Final = (ValueError, OverflowError, EOFError)
 """The errors that count as rejections in Cython code, whose statements cannot be inspected."""
 _CLASS_NAME: Final = re.compile(r"\b(?:\w+\.)?(?:[A-Z]\w+|error)\b")
-_DENIAL: Final = re.compile(r"(?i)\b(never|not|n't)\s+(raise|throw)\w*[^.;,\n]*|instead of\s+\S+\s*\S*")
+_DENIAL: Final = re.compile(
+    r"(?i)\b(never|not|n't)\s+(raise|throw)\w*[^.;,\n]*|instead of\s+\S+\s*\S*"
+)
 _RAISED_CLASS: Final = re.compile(r"^\s*raise\s+(?:\w+\.)*(\w+)", re.MULTILINE)
 _TOO_GENERAL: Final = frozenset(("Exception", "BaseException", "Error", "error", "object"))
 
@@ -117,7 +119,9 @@ class Rejections:
     def _class_named(self, name: str, callee: Callee) -> type[BaseException]:
         module_name, _, attribute = name.rpartition(".")
         modules: list[Any] = [builtins, sys.modules.get(callee.name.module)]
-        modules += [it for key, it in sorted(sys.modules.items()) if f"{key}.".startswith(self._prefixes)]
+        modules += [
+            it for key, it in sorted(sys.modules.items()) if f"{key}.".startswith(self._prefixes)
+        ]
         if module_name:
             modules = [_imported(module_name)]
         for module in modules:

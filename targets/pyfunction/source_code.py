@@ -9,7 +9,14 @@ import pickle
 import re
 from typing import Any, Final
 
-from fuzzfarm.targets.pyfunction.callee import AWAITED, ITERATED, MAX_ITEMS, STREAMED, Arguments, Callee
+from fuzzfarm.targets.pyfunction.callee import (
+    AWAITED,
+    ITERATED,
+    MAX_ITEMS,
+    STREAMED,
+    Arguments,
+    Callee,
+)
 from fuzzfarm.targets.pyfunction.contents import Content, Form
 from fuzzfarm.targets.toolkit.references import is_dotted
 
@@ -65,7 +72,9 @@ class Writer:
         if callee.laziness == STREAMED:
             # A comprehension with `async for` is valid outside a coroutine only in a generator.
             call = f"anext([item async for item in stream] for stream in [{call}])"
-            return f"{self.name('asyncio', 'run')}({self.name('asyncio', 'wait_for')}({call}, None))"
+            return (
+                f"{self.name('asyncio', 'run')}({self.name('asyncio', 'wait_for')}({call}, None))"
+            )
         return f"{self.name('asyncio', 'run')}({call})" if callee.laziness == AWAITED else call
 
     def value(self, value: Any) -> str:
@@ -82,7 +91,9 @@ class Writer:
         if kind is complex:
             return f"complex({self.value(value.real)}, {self.value(value.imag)})"
         if kind is dict:
-            return "{" + ", ".join(f"{self.value(k)}: {self.value(v)}" for k, v in value.items()) + "}"
+            return (
+                "{" + ", ".join(f"{self.value(k)}: {self.value(v)}" for k, v in value.items()) + "}"
+            )
         if kind in (list, tuple, set, frozenset):
             items = ", ".join(map(self.value, value))
             if kind is tuple:
@@ -96,7 +107,11 @@ class Writer:
             return self.name(value.__module__, value.__qualname__)
         if isinstance(value, enum.Enum):
             maker = self.name(kind.__module__, kind.__qualname__)
-            return f"{maker}.{value.name}" if str(value.name).isidentifier() else f"{maker}({value.value!r})"
+            return (
+                f"{maker}.{value.name}"
+                if str(value.name).isidentifier()
+                else f"{maker}({value.value!r})"
+            )
         fields = getattr(kind, "_fields", None)
         if dataclasses.is_dataclass(kind):
             fields = [field.name for field in dataclasses.fields(kind) if field.init]

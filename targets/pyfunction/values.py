@@ -92,7 +92,9 @@ class _Copier:
             return _SHOWN, value.isoformat()
         if not isinstance(value, numbers.Number | type) and (names := _attributes(value)):
             return _ATTRIBUTES, {it: self.copy(getattr(value, it, None), depth) for it in names}
-        is_opaque = type(value).__str__ is object.__str__ and type(value).__repr__ is object.__repr__
+        is_opaque = (
+            type(value).__str__ is object.__str__ and type(value).__repr__ is object.__repr__
+        )
         return _SHOWN, "" if is_opaque else _ADDRESS.sub("", str(value))
 
     def _key(self, key: Any, depth: int) -> str:

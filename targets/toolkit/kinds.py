@@ -93,6 +93,13 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    other_release: str = ""
+    """A release to compare with, as `PACKAGE==VERSION`. It gets an environment of its own, whose
+    interpreter the adapter finds in the setting `OTHER_PYTHON`.
+    """
+
+
+OTHER_PYTHON: Final = "other-python"
     runs_in_parallel: bool = True
     """Whether several workers can run the code at once, which a fixed port would prevent."""
     on_demand: bool = False
@@ -370,7 +377,7 @@ class _HypothesisCheck(Check):
     def inputs(self, subject: Subject) -> Inputs:
         """Return a description of inputs whose pieces are single choices."""
         if subject.described is not None and subject.inputs is not None:
-            return dataclasses.replace(subject.inputs, tokens=self._pieces, dictionary=None)
+            return dataclasses.replace(subject.inputs, tokens=self._pieces, dictionary=None, collect=None)
         return Inputs("", tokens=self._pieces, seeds=self.seeds, dictionary=None)
 
 

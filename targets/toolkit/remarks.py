@@ -3,8 +3,25 @@
 from __future__ import annotations
 
 import collections
-from typing import Final
+from typing import Final, NamedTuple
 
+
+class Rejection(NamedTuple):
+    """An error with which the subject rejects input on purpose, and the rule that says so."""
+
+    exception: str
+    location: str
+    rule: str
+    message: str
+    """An example of the message, on one line and without tabs."""
+
+    @classmethod
+    def from_key(cls, key: str) -> Rejection:
+        """Return the rejection for a key of `rejection_counts`."""
+        return cls(*key.split("\t", 3))
+
+
+_rejected: Final[collections.Counter[Rejection]] = collections.Counter()
 _counts: Final[collections.Counter[str]] = collections.Counter()
 _untested: Final[collections.Counter[str]] = collections.Counter()
 
@@ -35,3 +52,13 @@ def untested(reason: str) -> None:
 def untested_counts() -> dict[str, int]:
     """Return the number of executions without a verdict in this process, by reason."""
     return dict(_untested)
+
+
+def reject(rejection: Rejection) -> None:
+    """Count an input that the subject has rejected on purpose."""
+    _rejected[rejection] += 1
+
+
+def rejection_counts() -> dict[str, int]:
+    """Return the number of rejected inputs in this process, with keys that fit into JSON."""
+    return {"\t".join(rejection): count for rejection, count in _rejected.items()}

@@ -344,6 +344,7 @@ class Engine:
             note=remarks.told(),
             is_blind=self._is_blind(),
             untested=remarks.untested_counts(),
+            rejections=remarks.rejection_counts(),
         )
         self._channel.say(progress)
 

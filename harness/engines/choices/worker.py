@@ -98,6 +98,7 @@ class Engine:
             note="; ".join(filter(None, (self._search.warning, remarks.told()))),
             is_blind=is_blind and missing_coverage.expects_coverage(self._loaded.own),
             untested=remarks.untested_counts() | rejected,
+            rejections=remarks.rejection_counts(),
         )
         self._channel.say(progress)
 

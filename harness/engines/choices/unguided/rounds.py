@@ -127,6 +127,7 @@ class Process:
             silent=deviations.silent(),
             note=remarks.told(),
             untested=remarks.untested_counts() | self.untested,
+            rejections=remarks.rejection_counts(),
         )
         self.channel.say(progress)
 

@@ -1,0 +1,21 @@
+"""Shortens the names of jobs on functions to what the user typed, for the console."""
+
+from __future__ import annotations
+
+import collections
+import re
+from collections.abc import Sequence
+from typing import Final
+
+_FUNCTION: Final = re.compile(r"pyfunction:\w+@name://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?")
+
+
+def shortened(jobs: Sequence[str]) -> dict[str, str]:
+    """Return the name to show for each job. Jobs that differ only in options keep their names.
+
+    >>> shortened(["pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2"])
+    {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
+    """
+    short = {job: it.expand(r"\1\2\3") if (it := _FUNCTION.fullmatch(job)) else job for job in jobs}
+    counts = collections.Counter(short.values())
+    return {job: name if counts[name] == 1 else job for job, name in short.items()}
