@@ -267,7 +267,7 @@ def _frames(error: BaseException) -> tuple[Frame, ...]:
         Frame(
             module := str(item.tb_frame.f_globals.get("__name__", "?")),
             item.tb_frame.f_code.co_qualname,
-            item.tb_lineno,
+            item.tb_lineno or 0,  # an instruction may have no line
             item.tb_frame.f_code.co_filename,
             *statements[at],
             knows=at < MAX_KNOWING and is_known(item, error, statements[at][0]),

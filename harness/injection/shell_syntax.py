@@ -34,7 +34,7 @@ class Script:
     operators: list[str] = dataclasses.field(default_factory=list)
     """The rest of the command line from each separator, redirection or substitution."""
     is_complete: bool = True
-    """Whether all quotes and substitutions are closed. Otherwise a shell rejects the line."""
+    """Whether the syntax looks valid, with all quotes closed. A shell rejects other lines."""
 
 
 def of_line(line: str) -> Script:
@@ -104,6 +104,7 @@ class _Reader:
                 self._operator(len(redirection[0]))
                 is_file = True
             elif character in ";&|\n()":
+                self._script.is_complete &= self._may_follow(words)
                 _add_command(words, self._script, self._depth)
                 words, is_file = [], False
                 self._separator(character)
@@ -115,6 +116,15 @@ class _Reader:
         self._depth -= 1
         if closer:
             self._close(closer)
+
+    def _may_follow(self, words: list[str]) -> bool:
+        """Return whether the separator at the cursor is valid after the words of a command."""
+        rest = self._line[self._at :]
+        if rest[0] == "(":
+            return rest.startswith("()") or all(word in _RUNNERS for word in words)
+        if rest[0] == ")" or rest.startswith(";;"):
+            return "case " in self._line
+        return bool(self._line[: self._at].strip()) or rest[0] == "\n"
 
     def _operator(self, length: int) -> None:
         self._script.operators.append(self._line[self._at :])

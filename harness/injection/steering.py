@@ -27,6 +27,8 @@ _MAX_SITES: Final = 256
 _MAX_SEARCHED: Final = 512
 """The number of leading bytes of an input in which the text of a sink is looked for."""
 _MAX_TEXT: Final = 1 << 14
+_HEADS: Final = (b"", b"1")
+"""The starts of an input. After an odd byte, `FuzzedDataProvider` reads the rest as ASCII."""
 _FRAGMENTS: Final = 2
 """The number of matching parts of an input that are replaced, longest first."""
 
@@ -56,6 +58,8 @@ class Steering:
         """Whether a probe is running. Its sinks cause no further probes."""
         self._max_size_bytes = max_size_bytes
         self._unseen = unseen
+        self._begun: set[str] = set()
+        """The modules whose canaries have been tried as the whole input."""
         self._sites: dict[Hashable, _Site] = {}
         self._rng = random.Random()
 
@@ -100,7 +104,11 @@ class Steering:
 
     def _random(self, values: Values, seed: int) -> Values | None:
         options = [(it.values, it.canaries) for it in self._sites.values() if not it.is_proven]
-        options += [(values, it) for module, it in self._unseen.items() if module in sys.modules]
+        for module in filter(sys.modules.__contains__, self._unseen):
+            options.append((values, self._unseen[module]))
+            if module not in self._begun:
+                self._begun.add(module)
+                self.waiting.append((_Site((), ()), _alone(values, self._unseen[module])))
         if not options:
             return None
         rng = self._rng
@@ -113,14 +121,20 @@ class Steering:
         data = as_bytes(values[index])
         start = rng.choice((0, len(data), rng.randint(0, len(data)), rng.randint(0, len(data))))
         end = rng.choice((start, start + len(canary), len(data), rng.randint(start, len(data))))
-        # With a first byte that is odd, `FuzzedDataProvider` reads the rest as ASCII.
-        head = data[:start] or rng.choice((b"", b"", b"1"))
+        head = data[:start] or rng.choice((b"", *_HEADS))
         made = _with(values, index, head + canary + data[end:])
         return made if self._fits(made) else None
 
     def _fits(self, values: Values) -> bool:
         sizes = (len(value) for value in values if isinstance(value, str | bytes))
         return sum(sizes) <= self._max_size_bytes
+
+
+def _alone(values: Values, canaries: tuple[bytes, ...]) -> Iterator[Values]:
+    """Yield the input with each canary in place of each of its first strings."""
+    texts = [at for at, value in enumerate(values) if isinstance(value, str | bytes)]
+    for index, head, canary in itertools.product(texts[:_FRAGMENTS], _HEADS, canaries):
+        yield _with(values, index, head + canary)
 
 
 def _substituted(values: Values, sink: Sink) -> Iterator[Values]:

@@ -132,7 +132,9 @@ class Watch:
         if stops:
             # Another thread may outlive the execution, and only SystemExit ends it silently.
             is_main = thread == threading.main_thread().ident
-            raise (Stopped if is_main else SystemExit)("fuzzfarm stopped a call that the input controls")
+            raise (Stopped if is_main else SystemExit)(
+                "fuzzfarm stopped a call that the input controls"
+            )
 
     def _stops(self, event: str, arguments: tuple[Any, ...], caller: FrameType) -> bool:
         """Examine a call, record the outcome, and return whether the call must not run."""

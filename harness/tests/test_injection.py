@@ -204,6 +204,22 @@ def test_a_harness_is_steered_through_its_data_provider(tmp_path: pathlib.Path) 
     assert keys_of(project) == {"command injection in fuzz_ping.ping"}
 
 
+@pytest.mark.nightly
+def test_functions_are_steered_with_text_and_with_typed_arguments(tmp_path: pathlib.Path) -> None:
+    project = project_of(tmp_path, {})
+    (project.folder / "app.py").write_text(
+        "import contextlib, os\n"
+        "def launch(words: list[str], times: dict[int, bool]) -> None:\n"
+        "    os.system('true ' + ' '.join(words).replace('\\0', ''))\n"
+        "def serve(name: str) -> None:\n"
+        "    with contextlib.suppress(OSError, ValueError):\n"
+        "        open(os.path.normpath(os.path.join('mine/files', name))).close()\n"
+    )
+    assert project.run("app.py:launch", executions=200).code == 1
+    assert project.run("app.py:serve", "--root", "mine/files", executions=200).code == 1
+    assert keys_of(project) == {"command injection in app.launch", "path traversal in app.serve"}
+
+
 @pytest.mark.parametrize(
     "line",
     [
@@ -211,6 +227,7 @@ def test_a_harness_is_steered_through_its_data_provider(tmp_path: pathlib.Path) 
         *("if true; then X; fi", "env A=1 X", ">/dev/null X", "sh -ec 'a; X'", "eval 'a; X'"),
         *("a 'b;X'", 'a "b;X"', "a b\\;X", "a '$(X)'", 'a "\\$(X)"', "a #;X", "a X", "a >X", "A=X"),
         *("a <<'E'\n$(X)\nE", "a <<E\n$(X)\nE", "a <<E\nX\nE", "a <<E\nE\nX", "a \\\nX", "a#;X"),
+        *("a )X", "a (X)", ";X", "a ;;X", "case a in a) X;; esac", "f() { X; }; f"),
         *("a;X '", "a $(X", "sh -c 'a \"$1\"' sh ';X'", "a 'b'\"'\"';X'", "a $(b ')')X"),
     ],
 )
