@@ -20,6 +20,8 @@ from fuzzfarm.harness.injection.sinks import Sink
 
 Values = tuple[Any, ...]
 """An input: its bytes alone, or the choices of a Hypothesis test case."""
+_Span = tuple[int, int, int]
+"""The index of a string in an input, and the start and end of a part of it."""
 
 RANDOM_EVERY: Final = 32
 """The number of mutations for each probe with a canary at a random position."""
@@ -27,8 +29,10 @@ _MAX_SITES: Final = 256
 _MAX_SEARCHED: Final = 512
 """The number of leading bytes of an input in which the text of a sink is looked for."""
 _MAX_TEXT: Final = 1 << 14
-_HEADS: Final = (b"", b"1")
-"""The starts of an input. After an odd byte, `FuzzedDataProvider` reads the rest as ASCII."""
+_ASCII: Final = b"1"
+"""An odd byte, after which `FuzzedDataProvider` reads text as ASCII."""
+_NUMBERS: Final = b" " * 4
+"""Padding for the numbers that `FuzzedDataProvider` takes from the end of an input."""
 _FRAGMENTS: Final = 2
 """The number of matching parts of an input that are replaced, longest first."""
 
@@ -40,6 +44,8 @@ class _Site:
     values: Values
     canaries: tuple[bytes, ...]
     hits: int = 0
+    due: int = 1
+    """The number of hits at which to look for the input in the sink again."""
     is_proven: bool = False
 
 
@@ -72,8 +78,19 @@ class Steering:
         if site := self._sites.get(key):
             site.values = values
             site.hits += 1
-            if site.hits.bit_count() == 1 and not site.is_proven:
-                self.waiting.append((site, _substituted(values, sink)))
+            if site.hits >= site.due and not site.is_proven:
+                self._plan(site, sink)
+
+    def _plan(self, site: _Site, sink: Sink) -> None:
+        values = site.values
+        spans = _received(values, sink)
+        site.due = 2 * site.hits if spans else site.hits + 1 + site.hits // 8
+        if spans:
+            self.waiting.append((site, _substituted(values, spans, sink.canaries)))
+        elif site.hits == 1:  # the sink may have received an empty part, which is usually the end
+            ends = [(at, len(data), len(data)) for at, data in _strings(values)[-_FRAGMENTS:]]
+            self.waiting.append((site, _substituted(values, ends, sink.canaries)))
+            self.waiting.append((site, _alone(values, sink.canaries)))
 
     def proven(self, key: Hashable) -> None:
         """Stop probing a site, because its injection has been found."""
@@ -114,14 +131,12 @@ class Steering:
         rng = self._rng
         rng.seed(seed)
         values, choices = rng.choice(options)
-        texts = [at for at, value in enumerate(values) if isinstance(value, str | bytes)]
-        if not texts:
+        if not (strings := _strings(values)):
             return None
-        index, canary = rng.choice(texts), rng.choice(choices)
-        data = as_bytes(values[index])
+        (index, data), canary = rng.choice(strings), rng.choice(choices)
         start = rng.choice((0, len(data), rng.randint(0, len(data)), rng.randint(0, len(data))))
         end = rng.choice((start, start + len(canary), len(data), rng.randint(start, len(data))))
-        head = data[:start] or rng.choice((b"", *_HEADS))
+        head = data[:start] or rng.choice((b"", b"", _ASCII))
         made = _with(values, index, head + canary + data[end:])
         return made if self._fits(made) else None
 
@@ -132,25 +147,32 @@ class Steering:
 
 def _alone(values: Values, canaries: tuple[bytes, ...]) -> Iterator[Values]:
     """Yield the input with each canary in place of each of its first strings."""
-    texts = [at for at, value in enumerate(values) if isinstance(value, str | bytes)]
-    for index, head, canary in itertools.product(texts[:_FRAGMENTS], _HEADS, canaries):
-        yield _with(values, index, head + canary)
+    for (index, _), canary in itertools.product(_strings(values)[:_FRAGMENTS], canaries):
+        yield _with(values, index, canary)
+        yield _with(values, index, _ASCII + canary + _NUMBERS)
 
 
-def _substituted(values: Values, sink: Sink) -> Iterator[Values]:
-    """Yield the input with each canary in place of, before and after the text that the sink got."""
+def _received(values: Values, sink: Sink) -> list[_Span]:
+    """Return the longest parts of the input that the sink has received."""
     text = as_bytes(sink.text[:_MAX_TEXT]).translate(SEVEN_BITS).lower()
-    datas = {at: as_bytes(it) for at, it in enumerate(values) if isinstance(it, str | bytes)}
-    found = [(at, *span) for at, data in datas.items() for span in _fragments(data, text)]
-    found.sort(key=lambda it: it[1] - it[2])
-    # The sink may have received an empty part of the input, which is usually its end.
-    ends = [(at, len(data), len(data)) for at, data in datas.items()]
-    for index, start, end in found[:_FRAGMENTS] or ends[-_FRAGMENTS:]:
-        data = datas[index]
-        middle = (start + end) // 2
-        spans = dict.fromkeys(((start, end), (end, end), (start, start), (middle, middle)))
-        for (first, last), canary in itertools.product(spans, sink.canaries):
+    found = [(at, *span) for at, data in _strings(values) for span in _fragments(data, text)]
+    return sorted(found, key=lambda it: it[1] - it[2])[:_FRAGMENTS]
+
+
+def _substituted(
+    values: Values, spans: list[_Span], canaries: tuple[bytes, ...]
+) -> Iterator[Values]:
+    """Yield the input with each canary in place of, after, before and inside each span."""
+    for index, start, end in spans:
+        data, middle = as_bytes(values[index]), (start + end) // 2
+        ranges = dict.fromkeys(((start, end), (end, end), (start, start), (middle, middle)))
+        for (first, last), canary in itertools.product(ranges, canaries):
             yield _with(values, index, data[:first] + canary + data[last:])
+
+
+def _strings(values: Values) -> list[tuple[int, bytes]]:
+    """Return the index and the bytes of each string in an input."""
+    return [(at, as_bytes(it)) for at, it in enumerate(values) if isinstance(it, str | bytes)]
 
 
 def _fragments(data: bytes, text: bytes) -> Iterator[tuple[int, int]]:
@@ -161,7 +183,7 @@ def _fragments(data: bytes, text: bytes) -> Iterator[tuple[int, int]]:
         end = start
         while end < len(data) and data[start : end + 1] in text:
             end += 1
-        if end > start:
+        if end - start > 1:  # a single character often matches by chance
             yield start, end
         start = max(end, start + 1)
 
