@@ -15,7 +15,7 @@ from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.user_code import ROOT_MARKERS
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable
 from fuzzfarm.targets.toolkit.references import load
 
 FINDERS: Final = (f"{BUILT_IN}.pyharness.naming:harnesses_in",)
@@ -63,8 +63,9 @@ def own_functions(options: Options | None = None, only: str | None = None) -> li
         if only not in (None, name, entry.name):
             continue
         given = {key: values for key, values in (options or {}).items() if values}
+        roots = [portable(pathlib.Path(root)) for root in own.get("root", ())]
         try:
-            selections = recognized(name, {**own, **given})
+            selections = recognized(name, {**own, "root": roots, **given})
             if not selections:
                 raise FarmError("it is no function: write MODULE:FUNCTION or FILE.py:FUNCTION")
         except FarmError as error:

@@ -8,7 +8,8 @@ import tomllib
 import pytest
 
 from fuzzfarm.targets.discovery.project_functions import Entry, entries_in
-from fuzzfarm.targets.pyfunction.suggesting import packages, ranking, saving
+from fuzzfarm.targets.pyfunction import formats
+from fuzzfarm.targets.pyfunction.suggesting import oracles, packages, ranking, saving
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -118,6 +119,10 @@ def test_formats_references_and_lossy_pairs():
     assert found["mytoml:loads"].entry == Entry("mytoml:loads", "", "toml", "tomllib:loads")
     assert found["mytoml:load"].entry == Entry("mytoml:load", format="toml")
     assert found["mytoml:parse_key"].entry == Entry("mytoml:parse_key")
+
+
+def test_every_suggested_format_exists():
+    assert oracles.FORMATS.keys() <= formats.FORMATS.keys()
 
 
 def test_a_path_is_used_where_the_module_name_would_not_work():

@@ -25,7 +25,7 @@ _OPPOSITES: Final = {
     "read": ("write",),
 }
 _LOSSY: Final = re.compile(r"(?i)human|pretty|\bround(?:ed|s|ing)?\b(?![ -]trip)|approximat")
-_FORMATS: Final = {
+FORMATS: Final = {
     "json": r"\w*json5?",
     "toml": r"\w*toml\w*",
     "cbor": r"\w*cbor2?",
@@ -33,6 +33,10 @@ _FORMATS: Final = {
     "sql": r"sql(?:parse|glot)?",
     "cron": r"(?:py)?cron(?:iter|sim|tab)?",
     "resp": r"resp[23]",
+    "jsonpath": r"jsonpath",
+    "cookie": r"cookies?",
+    "wasm": r"(?:py)?wasm",
+    "asn1": r"(?:py)?asn1",
 }
 """The names of packages, modules and functions that reveal each format."""
 _WHOLE_INPUT: Final = re.compile(
@@ -89,8 +93,10 @@ def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, Sy
 
 def format_of(candidate: Candidate) -> str | None:
     """Return the format that a function reads, if its name or its module's name reveals one."""
+    if re.fullmatch(r"\w*dns\w*\.(?:message|packet)\.from_(?:wire|bytes)", _path(candidate)):
+        return "dns"
     own = words_of(candidate.last)
-    for name, pattern in _FORMATS.items():
+    for name, pattern in FORMATS.items():
         rest = [word for word in own if not re.fullmatch(pattern, word)]
         is_named = any(re.fullmatch(pattern, word) for word in words_of(_path(candidate)))
         is_part = "." in candidate.name and not re.search(pattern, _tail(candidate))
