@@ -42,7 +42,8 @@ def exit_code(
     if reason == "late":
         return MissingError.exit_code
     jobs = list(jobs)
-    jobs = [it for it in jobs if not (it.is_optional and it.refused and not it.started)] or jobs
+    left_out = [it for it in jobs if it.is_optional and it.refused and it.start_s is None]
+    jobs = [running for running in jobs if running not in left_out] or jobs
     refusals = [running.refused[1] for running in jobs if running.refused is not None]
     if refusals:
         return max(refusals)

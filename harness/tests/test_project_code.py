@@ -91,7 +91,7 @@ def test_the_gate_runs_only_what_a_change_affects(farm, changed, runs):
     pathlib.Path(changed).write_text(FILES[changed] + "# changed\n")
     done = farm.fuzz("gate", "--base", "HEAD", "--executions", "100", "--jobs", "1", "--json")
     assert done.code == 0, done.stdout
-    assert [it["name"] for it in events(done, "TargetChosen") if it["runs"]] == [runs]
+    assert [it["target"] for it in events(done, "TargetChosen") if it["runs"]] == [runs]
 
 
 def planned():
