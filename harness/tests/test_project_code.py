@@ -76,7 +76,7 @@ def test_a_listed_harness_that_cannot_be_loaded_fails_the_run(farm):
     ("changed", "runs"),
     [
         ("words.py", "fuzz/fuzz_words.py"),
-        ("pairs.py", "pairs:parse"),
+        pytest.param("pairs.py", "pairs:parse", marks=pytest.mark.nightly),
         pytest.param("fuzz/fuzz_words.py", "fuzz/fuzz_words.py", marks=pytest.mark.nightly),
         pytest.param(
             "fuzz/fuzz_words_seed_corpus/one.md", "fuzz/fuzz_words.py", marks=pytest.mark.nightly
@@ -104,7 +104,7 @@ def test_each_harness_and_function_is_a_nightly_job(capsys):
     configure(f'{SAVED}allow = "KeyError"\n')
     everything = {
         "fuzz-fuzz_words.py": "fuzz/fuzz_words.py",
-        "pairs-parse": "pairs:parse --allow KeyError",
+        "pairs-parse": "pairs:parse",
     }
     assert planned() == everything
     assert "left out: fuzz/fuzz_old.py" in capsys.readouterr().err

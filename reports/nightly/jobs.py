@@ -106,7 +106,7 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
         )
     minutes = config.minutes * scale
     jobs = [job for text in texts for job in _of_text(text, registry, minutes)]
-    jobs += (Job(_named(own.name), own.arguments, minutes) for own in code)
+    jobs += (Job(_named(own.name), (own.name,), minutes) for own in code)
     jobs += [Job("tests", tests, minutes)] if tests else []
     return _unique(jobs)
 
@@ -125,7 +125,7 @@ def _unique(jobs: Iterable[Job]) -> list[Job]:
 
 def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
     if code := named(text):
-        yield from (Job(_named(own.name), own.arguments, minutes) for own in code)
+        yield from (Job(_named(own.name), (own.name,), minutes) for own in code)
         if suite_of(text) in selections_of(text):  # the folder holds Hypothesis tests, too
             yield Job(_named(text), (suite_of(text),), minutes)
         return
