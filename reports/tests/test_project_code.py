@@ -7,6 +7,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.reports.nightly import jobs
+from fuzzfarm.reports.tests import action_steps
 from fuzzfarm.targets.discovery import project_code
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -92,6 +93,17 @@ def test_the_gate_runs_only_what_a_change_affects(farm, changed, runs):
     done = farm.fuzz("gate", "--base", "HEAD", "--executions", "100", "--jobs", "1", "--json")
     assert done.code == 0, done.stdout
     assert [it["target"] for it in events(done, "TargetChosen") if it["runs"]] == [runs]
+
+
+@pytest.mark.nightly
+def test_the_action_runs_them_without_a_selection(tmp_path):
+    broken = "def parse(text: str):\n    return text.split('=')[1]\n"
+    files = {**FILES, "pyproject.toml": SAVED, "pairs.py": broken}
+    project = action_steps.write_project(tmp_path / "project", files)
+    inputs = {"mode": "hunt", "minutes": "0.1", "repository_private": "true"}
+    step = action_steps.start(project, tmp_path / "runner", **inputs).wait()
+    assert (step.outputs["code"], step.outputs["new-crashes"]) == ("1", "1"), step.log
+    assert "fuzz/fuzz_words.py" in step.summary
 
 
 def planned():
