@@ -14,7 +14,7 @@ from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.targets.support.masking import hidden
-from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 
 MOST_LETTERS: Final = 70
 """The number of characters that are shown of an input or of a line of code."""
@@ -182,7 +182,9 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
 def _attribution(found: CrashTold) -> str:
     """Return what the finding means for the package. Only an exception or a crash proves a bug."""
     if found.kind == "oracle":
-        return f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
+        return injection.attribution(found.title, found.whose) or (
+            f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
+        )
     if found.kind in ("hang", "memory", "leak"):
         return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"
