@@ -24,7 +24,8 @@ from fuzzfarm.harness.instrumentation.variants import sources
 Run = Callable[[bytes, Any], object]
 
 FIRST: Final = 32
-"""The number of executions that are all observed. The gaps then grow by one each time."""
+"""The number of executions that are all observed. The gaps then grow by `GAP_STEP`."""
+GAP_STEP: Final = 4
 LONGEST_GAP: Final = 256
 _IMPORT: Final = sys.modules["_frozen_importlib"]._find_and_load.__code__
 """The code of the function through which every import of a new module passes."""
@@ -69,7 +70,7 @@ class Observer:
                     return result
                 _forget_coverage()
             else:
-                gap = left = min(gap + 1, LONGEST_GAP)
+                gap = left = min(gap + (GAP_STEP if gap > 0 else 1), LONGEST_GAP)
             return observed(run, data, subject)
 
         return run_on_demand
