@@ -7,6 +7,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.reports.nightly import jobs
+from fuzzfarm.reports.tests import action_steps
 from fuzzfarm.targets.discovery import project_code
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -76,7 +77,7 @@ def test_a_listed_harness_that_cannot_be_loaded_fails_the_run(farm):
     ("changed", "runs"),
     [
         ("words.py", "fuzz/fuzz_words.py"),
-        ("pairs.py", "pairs:parse"),
+        pytest.param("pairs.py", "pairs:parse", marks=pytest.mark.nightly),
         pytest.param("fuzz/fuzz_words.py", "fuzz/fuzz_words.py", marks=pytest.mark.nightly),
         pytest.param(
             "fuzz/fuzz_words_seed_corpus/one.md", "fuzz/fuzz_words.py", marks=pytest.mark.nightly
@@ -91,7 +92,18 @@ def test_the_gate_runs_only_what_a_change_affects(farm, changed, runs):
     pathlib.Path(changed).write_text(FILES[changed] + "# changed\n")
     done = farm.fuzz("gate", "--base", "HEAD", "--executions", "100", "--jobs", "1", "--json")
     assert done.code == 0, done.stdout
-    assert [it["name"] for it in events(done, "TargetChosen") if it["runs"]] == [runs]
+    assert [it["target"] for it in events(done, "TargetChosen") if it["runs"]] == [runs]
+
+
+@pytest.mark.nightly
+def test_the_action_runs_them_without_a_selection(tmp_path):
+    broken = "def parse(text: str):\n    return text.split('=')[1]\n"
+    files = {**FILES, "pyproject.toml": SAVED, "pairs.py": broken}
+    project = action_steps.write_project(tmp_path / "project", files)
+    inputs = {"mode": "hunt", "minutes": "0.1", "repository_private": "true"}
+    step = action_steps.start(project, tmp_path / "runner", **inputs).wait()
+    assert (step.outputs["code"], step.outputs["new-crashes"]) == ("1", "1"), step.log
+    assert "fuzz/fuzz_words.py" in step.summary
 
 
 def planned():
@@ -104,7 +116,7 @@ def test_each_harness_and_function_is_a_nightly_job(capsys):
     configure(f'{SAVED}allow = "KeyError"\n')
     everything = {
         "fuzz-fuzz_words.py": "fuzz/fuzz_words.py",
-        "pairs-parse": "pairs:parse --allow KeyError",
+        "pairs-parse": "pairs:parse",
     }
     assert planned() == everything
     assert "left out: fuzz/fuzz_old.py" in capsys.readouterr().err
