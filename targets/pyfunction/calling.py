@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import inspect
 import pathlib
 import sys
 from collections.abc import Callable, Mapping
@@ -19,7 +20,7 @@ from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling, growth_of
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -40,6 +41,8 @@ class Prepared:
         self.round_trip = RoundTrip(self.function, settings) if settings.get("inverse") else None
         self.agreement = Agreement(settings) if settings.get("same-as") else None
         self.scaling = Scaling()
+        function = self.function.callee.function
+        self._is_compiled = not hasattr(inspect.unwrap(function), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
@@ -57,6 +60,8 @@ class Prepared:
             outcome = self.function.outcome(_copied(arguments))
         if outcome.rejection is not None:
             remarks.reject(outcome.rejection)
+        if self._is_compiled:  # it has no branches to count, so its outcomes guide the search
+            custom_coverage.reach(*(outcome.rejection or [type(outcome.value).__name__])[:2])
         if self.agreement is not None:
             self.agreement.check(_copied(arguments), outcome)
         if self.round_trip is not None and outcome.rejection is None:
@@ -98,7 +103,8 @@ def prepare(settings: Mapping[str, Any]) -> Prepared:
     prepared = Prepared(settings)
     plan = prepared.function.plan
     scaling = prepared.scaling if plan.main is not None else None
-    mutating.use(mutating.Mutator(plan.field_count, settings.get("format", ""), scaling))
+    own = prepared.function.rejections.packages
+    mutating.use(mutating.Mutator(plan.field_count, settings.get("format", ""), scaling, own))
     return prepared
 
 
@@ -140,6 +146,6 @@ def _copied(arguments: Arguments) -> Arguments:
 def _require_unshadowed(module: str, file: str) -> None:
     top = module.partition(".")[0]
     loaded = getattr(sys.modules.get(top), "__file__", None) or ""
-    if file and top in sys.modules and top in sys.stdlib_module_names:
-        if not pathlib.Path(file).is_relative_to(pathlib.Path(loaded).parent):
-            raise FarmError(f"{file} has the name of the standard library's {top}: rename it")
+    is_taken = bool(file) and top in sys.modules and top in sys.stdlib_module_names
+    if is_taken and not pathlib.Path(file).is_relative_to(pathlib.Path(loaded).parent):
+        raise FarmError(f"{file} has the name of the standard library's {top}: rename it")

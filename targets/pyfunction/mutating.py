@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import functools
 import random
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.pyfunction import any_text
 from fuzzfarm.targets.pyfunction.formats import FORMATS
 from fuzzfarm.targets.pyfunction.layout import FIELD
+from fuzzfarm.targets.pyfunction.matching_text import Patterns
 from fuzzfarm.targets.pyfunction.scaling import Scaling
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -17,7 +20,13 @@ MEASUREMENTS: Final = 0.05
 """The fraction of mutations that propose a measurement of time, if one is due."""
 FIELDS: Final = 0.15
 """The fraction of mutations that change an argument other than the main one."""
-NUMBERS: Final = 0.1
+NUMBERS: Final = 0.15
+WORDS: Final = 0.15
+MATCHES: Final = 0.2
+"""The fraction of mutations without a format that use text which matches one of the patterns."""
+LONG_BYTES: Final = 200
+LONG: Final = 0.25
+"""The fraction of long results that are kept. They take most of the time, but find deep nesting."""
 OF_FORMAT: Final = 0.8
 """The fraction of the remaining mutations that use the grammar of `--format`."""
 
@@ -25,13 +34,20 @@ OF_FORMAT: Final = 0.8
 class Mutator:
     """The mutations for one function."""
 
-    def __init__(self, field_count: int, format_name: str, scaling: Scaling | None) -> None:
+    def __init__(
+        self, field_count: int, format_name: str, scaling: Scaling | None, own: Sequence[str]
+    ) -> None:
+        self._own = own
         self._field_count = field_count
         self._format = FORMATS.get(format_name)
         self._grammar: Grammar | None = None
         if self._format is not None:
             self._grammar = load(f"fuzzfarm.targets.{self._format.grammar}")
         self._scaling = scaling
+
+    @functools.cached_property
+    def _patterns(self) -> Patterns:
+        return Patterns(self._own)  # after the seeds, which make the package compile lazy patterns
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         """Return a mutation of `data` of at most `max_size` bytes."""
@@ -40,6 +56,10 @@ class Mutator:
             index = rng.randrange(self._field_count)
             fields += [b""] * (index + 1 - len(fields))
             fields[index] = _other_field(fields[index], rng)
+        elif self._scaling is not None and rng.random() < MEASUREMENTS:
+            # Code with few branches keeps few inputs, which alone would offer few parts to repeat.
+            base = main if rng.random() < 0.6 else self._other_main(main, max_size, rng)
+            main = self._scaling.proposal(base, rng) or self._other_main(main, max_size, rng)
         else:
             main = self._other_main(main, max_size, rng)
         while fields and not fields[-1]:
@@ -47,9 +67,6 @@ class Mutator:
         return FIELD.join((main, *fields))[:max_size]
 
     def _other_main(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
-        if self._scaling is not None and rng.random() < MEASUREMENTS:
-            if measurement := self._scaling.proposal(data, rng):
-                return measurement
         if data and rng.random() < NUMBERS:
             return any_text.with_other_number(drawing.from_random(rng), data)
         if self._format and self._grammar and (not data or rng.random() < OF_FORMAT):
@@ -57,7 +74,17 @@ class Mutator:
                 return self._format.plain(self._grammar.mutate(data, max_size, rng))
             if not data or rng.random() < 0.5:
                 return self._format.plain(self._grammar.build(drawing.from_random(rng)))
-        return any_text.GRAMMAR.mutate(data, max_size, rng)
+        draw = drawing.from_random(rng)
+        if data and draw.chance(WORDS):
+            return any_text.with_other_word(draw, data)
+        if draw.chance(MATCHES) and self._patterns:
+            at = draw.integer(0, len(data))
+            head, tail = draw.choice(((b"", b""), (data[:at], b""), (data[:at], data[at:])))
+            return head + self._patterns.sample(draw) + tail
+        made = any_text.GRAMMAR.mutate(data, max_size, rng)
+        if len(made) > LONG_BYTES and not draw.chance(LONG):
+            return any_text.GRAMMAR.mutate(data[:LONG_BYTES], 2 * LONG_BYTES, rng)
+        return made
 
 
 def _other_field(field: bytes, rng: random.Random) -> bytes:
@@ -71,7 +98,7 @@ def _other_field(field: bytes, rng: random.Random) -> bytes:
     return any_text.GRAMMAR.mutate(field, 64, rng)
 
 
-_mutator = Mutator(0, "", None)
+_mutator = Mutator(0, "", None, ())
 
 
 def use(mutator: Mutator) -> None:

@@ -11,11 +11,12 @@ import functools
 import importlib
 import inspect
 import linecache
+import pathlib
 import re
 import sys
 from collections.abc import Iterator, Sequence
-from types import FrameType, TracebackType
-from typing import Any, Final
+from types import CodeType, FrameType, TracebackType
+from typing import Any, Final, TypeGuard
 
 from fuzzfarm.targets.pyfunction.callee import Callee
 from fuzzfarm.targets.pyfunction.names import did_you_mean
@@ -27,8 +28,10 @@ ALLOWED, OWN, DOCUMENTED, RAISED = "allowed", "own", "documented", "raised"
 NATIVE, DEPENDENCY = "native", "dependency"
 MAX_MESSAGE: Final = 60
 _RAISE: Final = dis.opmap["RAISE_VARARGS"]
-_DEFECTS: Final = (AssertionError, MemoryError, RecursionError, SystemError, NameError)
+_DEFECTS: Final = (AssertionError, SystemError)
 """The errors that show a defect even if the code raises them itself."""
+_LIMITS: Final = (MemoryError, RecursionError, NameError)
+"""The errors that any statement can cause, even a `raise` of something else."""
 _OF_COMPILED_CODE: Final = (ValueError, OverflowError, EOFError)
 """The errors that count as rejections in Cython code, whose statements cannot be inspected."""
 _CLASS_NAME: Final = re.compile(r"\b(?:\w+\.)?(?:[A-Z]\w+|error)\b")
@@ -79,7 +82,7 @@ class Rejections:
         """Return the allowed classes, and the built-in classes that are documented."""
         names = () if self.is_exclusive else sorted(self.documented)
         documented = (getattr(builtins, name, None) for name in names)
-        return [*self.allowed, *(kind for kind in documented if kind and _is_exception(kind))]
+        return [*self.allowed, *(kind for kind in documented if _is_exception(kind))]
 
     def _rule(self, error: BaseException, entry: TracebackType) -> str:
         if isinstance(error, Violation | FarmError):
@@ -89,10 +92,13 @@ class Rejections:
         if self.is_exclusive or isinstance(error, _DEFECTS):
             return ""
         frame = entry.tb_frame
+        if isinstance(error, _LIMITS):
+            is_named = _source_line(entry).startswith(f"raise {type(error).__name__}")
+            return RAISED if is_named and self._is_own(frame) else ""
         if frame.f_globals.get("__name__") == Callee.__module__:  # the function is written in C
             return NATIVE
         if not self._is_own(frame):
-            return DEPENDENCY if _is_raise(entry) and self._raises_itself(error) else ""
+            return DEPENDENCY if self._is_passed_on(error, entry) else ""
         if _is_raise(entry):
             return RAISED
         is_cython = frame.f_code.co_filename.endswith((".pyx", ".pxd", ".pxi"))
@@ -110,11 +116,19 @@ class Rejections:
     def _is_own(self, frame: FrameType) -> bool:
         return f"{frame.f_globals.get('__name__')}.".startswith(self._prefixes)
 
-    def _raises_itself(self, error: BaseException) -> bool:
-        """Return whether a function of the package on the stack raises this class of error."""
+    def _is_passed_on(self, error: BaseException, entry: TracebackType) -> bool:
+        """Return whether an error from outside the package is of a class that it raises itself.
+
+        Forgetting to handle an error of the standard library is a common bug, so there the `raise`
+        statement must be in a calling function. Otherwise it may be anywhere in a calling module.
+        """
+        top = str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
+        is_standard = top in sys.stdlib_module_names
+        if not _is_raise(entry) and (is_standard or not isinstance(error, ValueError)):
+            return False
         names = set(_names_of(type(error)))
-        callers = (frame for frame in _frames(error) if self._is_own(frame))
-        return any(not names.isdisjoint(_raised_in(frame.f_code)) for frame in callers)
+        callers = (frame.f_code for frame in _frames(error) if self._is_own(frame))
+        return any(names & _raised_in(code, in_whole_file=not is_standard) for code in callers)
 
     def _class_named(self, name: str, callee: Callee) -> type[BaseException]:
         module_name, _, attribute = name.rpartition(".")
@@ -126,7 +140,7 @@ class Rejections:
             modules = [_imported(module_name)]
         for module in modules:
             if _is_exception(found := getattr(module, attribute, None)):
-                return found  # type: ignore[no-any-return]
+                return found
         spaces = (getattr(module, "__dict__", {}) for module in modules)
         known = [key for space in spaces for key, it in space.items() if _is_exception(it)]
         hint = did_you_mean(attribute, known) or "write it with its module, such as struct.error"
@@ -158,16 +172,23 @@ def _is_raise(entry: TracebackType) -> bool:
     if code.co_flags & inspect.CO_OPTIMIZED or offset > 0:
         return offset >= 0 and code.co_code[offset] == _RAISE
     # Code that mypyc or Cython has compiled has no bytecode, but its source may be installed.
-    file = str(entry.tb_frame.f_globals.get("__file__", ""))
-    source = f"{file.rpartition('/')[0]}/{code.co_filename.rpartition('/')[2]}"
-    return linecache.getline(source, entry.tb_lineno).lstrip().startswith("raise ")
+    return _source_line(entry).startswith("raise ")
+
+
+def _source_line(entry: TracebackType) -> str:
+    file = pathlib.Path(entry.tb_frame.f_code.co_filename)
+    if not file.is_absolute():  # compiled code names the file from which it was built
+        file = pathlib.Path(entry.tb_frame.f_globals.get("__file__") or "").parent / file.name
+    return linecache.getline(str(file), entry.tb_lineno).strip()
 
 
 @functools.cache
-def _raised_in(code: Any) -> frozenset[str]:
-    """Return the names of the classes that a function's `raise` statements name."""
-    numbers = [line for _, _, line in code.co_lines() if line] or [0]
-    lines = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 : max(numbers)]
+def _raised_in(code: CodeType, *, in_whole_file: bool) -> frozenset[str]:
+    """Return the names of the classes in the `raise` statements of a function or its file."""
+    lines = linecache.getlines(code.co_filename)
+    if not in_whole_file:
+        last = max((line for _, _, line in code.co_lines() if line), default=0)
+        lines = lines[code.co_firstlineno - 1 : last]
     return frozenset(_RAISED_CLASS.findall("".join(lines)))
 
 
@@ -198,7 +219,7 @@ def _imported(dotted: str) -> object:
         return getattr(_imported(parent), attribute, None) if parent else None
 
 
-def _is_exception(thing: object) -> bool:
+def _is_exception(thing: object) -> TypeGuard[type[BaseException]]:
     return isinstance(thing, type) and issubclass(thing, BaseException)
 
 

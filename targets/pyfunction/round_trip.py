@@ -12,9 +12,12 @@ from fuzzfarm.targets.pyfunction import names, values
 from fuzzfarm.targets.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.pyfunction.contents import Content, bytes_of
 from fuzzfarm.targets.pyfunction.function import Function, rejections_of
+from fuzzfarm.targets.pyfunction.probing import SAMPLES
 from fuzzfarm.targets.pyfunction.rejections import ALLOWED
+from fuzzfarm.targets.pyfunction.source_code import raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 
 _ENCODES: Final = re.compile(
@@ -53,6 +56,7 @@ class RoundTrip:
                 f"--inverse {self.inverse.name} cannot be called with only the result of "
                 f"{function.callee.name}: name a function that takes one argument"
             )
+        self.file_class = self._probed_file_class()
 
     def check(self, arguments: Arguments, value: Any) -> None:
         """Raise Violation unless the function's result for the arguments makes the round trip."""
@@ -70,13 +74,24 @@ class RoundTrip:
         given = {it: arguments.get(own) for it, own in self.shared.items()}
         return {first: value} | {it: given.get(it, file) for it in others if it.is_required}
 
-    def new_file(self) -> io.StringIO | io.BytesIO:
-        """Return a file for the inverse to write to, of the kind that the function reads."""
-        is_text = any(form.is_text for form in self.function.plan.forms[:1])
-        return io.StringIO() if is_text else io.BytesIO()
+    def _probed_file_class(self) -> type[io.StringIO | io.BytesIO]:
+        """Return the class of the file that the inverse writes to: binary, unless that fails."""
+        plan = self.function.plan
+        for sample in (b"{}", b"", *SAMPLES) if self.file is not None else ():
+            try:
+                arguments = plan.decode(sample) or {}
+                value = self.function.callee.call(arguments)
+            except (Exception, SystemExit):  # the next sample may be accepted
+                continue
+            try:
+                self.inverse.call(self.inverse_arguments(arguments, value, io.BytesIO()))
+            except Exception:  # fuzzing finds a real bug again, and reports it
+                return io.StringIO
+            return io.BytesIO
+        return io.StringIO if any(form.is_text for form in plan.forms[:1]) else io.BytesIO
 
     def _inverted(self, arguments: Arguments, value: Any) -> Any:
-        file = None if self.file is None else self.new_file()
+        file = None if self.file is None else self.file_class()
         try:
             back = self.inverse.call(self.inverse_arguments(arguments, value, file))
         except (Exception, SystemExit) as error:  # everything else is raised again
@@ -84,10 +99,9 @@ class RoundTrip:
             if rejection is None:
                 raise
             if rejection.rule != ALLOWED:
-                raise Violation(
-                    "round trip: the inverse rejects a result of the function",
-                    f"{rejection.exception}: {rejection.message}; the result is {shown(value)}",
-                ) from None
+                note("result", lambda: value)
+                summary = "round trip: the inverse rejects a result of the function"
+                raise Violation(summary, actual=raised(rejection)) from None
             remarks.reject(rejection)
             return _NOTHING
         return back if file is None else file.getvalue()
@@ -98,9 +112,9 @@ class RoundTrip:
             if isinstance(back, str | bytes) and bytes_of(back) == bytes_of(given):
                 return
         if not values.is_equal(given, back) and (what := _difference(given, back)):
+            note("result", lambda: value)
             raise Violation(
                 f"round trip: the inverse does not restore the argument, {what} differs",
-                f"the function returned {shown(value)}",
                 expected=given,
                 actual=back,
             )
@@ -112,12 +126,13 @@ class RoundTrip:
             )
         data = written if isinstance(written, str) else bytes(written)
         content = Content(arguments[self.subject].form, data)
+        note("the inverse returned", written)
         again = self.function.outcome(arguments | {self.subject: content})
-        detail = f"the inverse returned {shown(written)}"
         if again.rejection is not None:
             raise Violation(
                 "round trip: the function rejects the output of its inverse",
-                f"{again.rejection.exception}: {again.rejection.message}; {detail}",
+                expected=value,
+                actual=raised(again.rejection),
             )
         if values.is_equal(value, again.value):
             return
@@ -130,7 +145,7 @@ class RoundTrip:
             # One NaN object equals itself inside a list, but not another NaN.
             if what != values.OBJECT or "nan" not in shown(first).lower():
                 summary = f"round trip: the value changes, {what} differs"
-                raise Violation(summary, detail, expected=first, actual=again.value)
+                raise Violation(summary, expected=first, actual=again.value)
         # `==` is of no use for these results, but their written forms can be compared.
         rewritten = self._inverted(arguments, again.value)
         if rewritten != written and self._inverted(arguments, second) == written:
