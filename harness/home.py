@@ -9,6 +9,7 @@ import shlex
 import tempfile
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project_folders import nearest
 
 DEFAULT = ".fuzz"
 """The default state directory, relative to the working directory."""
@@ -52,14 +53,19 @@ class Home:
         return self.root / "envs"
 
     @property
+    def seeds(self) -> pathlib.Path:
+        """The folder of the seeds that were collected for harnesses and functions."""
+        return self.root / "seeds"
+
+    @property
     def set_aside(self) -> pathlib.Path:
         """The folder that keeps damaged inputs and damaged crash folders for manual inspection."""
         return self.root / "set-aside"
 
 
 def default_root() -> pathlib.Path:
-    """Return `$FUZZ_HOME`, or else `.fuzz` in the working directory."""
-    return pathlib.Path(os.environ.get("FUZZ_HOME") or DEFAULT)
+    """Return `$FUZZ_HOME`, or else the nearest `.fuzz` of the project, or else a new one here."""
+    return pathlib.Path(os.environ.get("FUZZ_HOME") or nearest(DEFAULT))
 
 
 def home_option(root: pathlib.Path | None) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
+from fuzzfarm.targets.discovery.own_code import short_form
 
 HEX_BYTES = 1024
 """The number of input bytes that are shown."""
@@ -28,7 +29,7 @@ def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> 
     return (
         f"{crash.id}  {state:<9}  {safe(crash.kind):<9}  {crash.count:>6}×  "
         f"{crash.example.size_bytes:>6} B  {moment(crash.last_s)}  "
-        f"{safe(crash.example.selection.partition('==')[0])}  "
+        f"{safe(short_form(crash.example.selection.partition('==')[0]))}  "
         f"{safe(crash.title)}  {replay_command(crash, home)}"
     )
 

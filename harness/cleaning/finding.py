@@ -26,6 +26,7 @@ DAY_S: Final = 86400.0
 _RUN: Final = re.compile(r"\d{8}-\d{6}-[0-9a-z]+")
 _SCRATCH: Final = re.compile(r"(replay|minimize)-[a-z0-9_]{8}")
 _IMPORT: Final = re.compile(r"\.import-[a-z0-9_]{8}")
+_SEEDS: Final = re.compile(r"[0-9a-f]{16}")
 _MAKING: Final = re.compile(r".+\.making-(old-)?\d+")
 
 
@@ -46,6 +47,16 @@ def environments(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
         is_ours = (path / MADE).is_file() and (path / code_cache.BRING).is_dir()
         if (is_ours or _is_old_and_empty(path)) and not _MAKING.fullmatch(path.name):
             yield from _if_unused(path, path / MADE, older_than_s)
+
+
+def seeds(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
+    """Yield the folders of collected seeds that no command has used for long enough."""
+    for target in _folders(home.seeds):
+        for path in (path for corpus in _folders(target) for path in _folders(corpus)):
+            if _SEEDS.fullmatch(path.name):
+                yield from _if_unused(path, path, older_than_s)
+            elif path.name.startswith((".new-", MAKING)) and _age_s(path) > DAY_S:
+                yield path
 
 
 def leftovers(home: Home | None) -> Iterator[pathlib.Path]:

@@ -19,7 +19,7 @@ from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.removal import remove_tree
 
-Kind = Literal["run", "environment", "leftover", "cache"]
+Kind = Literal["run", "environment", "seeds", "leftover", "cache"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -39,6 +39,7 @@ def clean(home: Home | None, older_than_s: float, keep: int, *, dry_run: bool) -
     if home is not None:
         sources["run"] = finding.runs(home, older_than_s, keep)
         sources["environment"] = finding.environments(home, older_than_s)
+        sources["seeds"] = finding.seeds(home, older_than_s)
     sources["leftover"] = finding.leftovers(home)
     sources["cache"] = finding.cached_code()
     for kind, paths in sources.items():
@@ -56,8 +57,8 @@ def _remove(kind: Kind, path: pathlib.Path) -> bool:
         match kind:
             case "run":
                 return remove_tree(path, last=NAME)
-            case "environment":
-                # Rename the folder first, so that no run finds a partly removed environment.
+            case "environment" | "seeds":
+                # Rename the folder first, so that no run finds a partly removed one.
                 with temporary_folders.temporary_folder(MAKING, path.parent) as scratch:
                     path.rename(scratch / "old")
                     environment_locks.build_lock(path).unlink(missing_ok=True)

@@ -20,13 +20,14 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.cleaning.removing import Item
 
 OLDER = (
-    "Remove runs and environments that have not been used for TIME, e.g. 7d or 12h. Use 0 to "
-    "remove them regardless of age."
+    "Remove runs, environments and collected seeds that have not been used for TIME, e.g. 7d or "
+    "12h. Use 0 to remove them regardless of age."
 )
 KEEP = "Keep the N latest runs, however old they are."
 NOUNS: Final = {
     "run": "run",
     "environment": "environment",
+    "seeds": "seed folder",
     "leftover": "temporary folder",
     "cache": "cached code file",
 }
@@ -58,7 +59,7 @@ def command(
             f"--older-than {older_than:g}: give a duration of 0 or more, e.g. --older-than 7d"
         )
     store = _home(home)
-    for folder in (store.runs, store.envs) if store else ():
+    for folder in (store.runs, store.envs, store.seeds) if store else ():
         if folder.is_symlink():
             click.echo(f"left out: {str(folder)!r} is a symbolic link", err=True)
     items = list(clean(store, older_than * 86400, keep, dry_run=dry_run))

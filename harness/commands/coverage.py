@@ -18,6 +18,8 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
 from fuzzfarm.harness.runs.planning import selected
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -50,8 +52,8 @@ def command(
 ) -> int:
     """Report the line and branch coverage of the corpus.
 
-    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] or a test file, as for `fuzz run`. The
-    seeds and stored inputs of the selected checks run once under coverage.py, and the result is
+    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
+    The seeds and stored inputs of the selected checks run once under coverage.py, and the result is
     written as a table and as HTML. Use `fuzz run` first, or only the seeds are measured.
 
     Hypothesis tests also run their explicit examples. The test code itself is not measured.
@@ -59,7 +61,7 @@ def command(
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
     jobs = _jobs(selections, store)
-    name = selections[0] if len(selections) == 1 else "selections"
+    name = short_form(selections[0]) if len(selections) == 1 else "selections"
     pages = (html or store.root / "coverage" / _folder(name)).absolute()
     inputs = lost = 0
     with temporary_folder("fuzzfarm-coverage-") as scratch:
@@ -68,7 +70,7 @@ def command(
             folders.append(scratch / str(number))
             done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folders[-1])
             inputs, lost = inputs + done, lost + died
-            click.echo(f"{job.name}: {done:,} inputs", err=True)
+            click.echo(f"{short_form(job.name)}: {done:,} inputs", err=True)
         *files, total = line_coverage.combine(folders, pages)
     if not inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
@@ -97,7 +99,7 @@ def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
     registry = discover()
     jobs: list[Job] = []
     for text in selections:
-        with_ = (TRACER,) if "==" in text and "://" not in text else ()
+        with_ = (TRACER,) if parse(text).version else ()
         made, missing = make_jobs([text], registry, store, with_, 1)
         for line in missing:
             click.echo(f"left out: {line}", err=True)

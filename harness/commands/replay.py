@@ -21,7 +21,9 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.pyharness.source import is_harness
 from fuzzfarm.targets.support.errors import FarmError
 
 TIMES = "Replay N times, each time in a new process."
@@ -47,8 +49,8 @@ def command(
     """Replay a stored crash or an input file in a clean process.
 
     CRASH-ID names a stored crash, which runs on the subject and version that it was found on. FILE
-    contains one input. SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]]; it is required for a FILE,
-    and overrides the selection of a stored crash.
+    contains one input. SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a harness or a function.
+    It is required for a FILE, and overrides the selection of a stored crash.
 
     If the input fails, prints the stack trace and exits with code 1. Otherwise exits with code 0.
     """
@@ -94,6 +96,13 @@ def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, obje
 
 
 def _case(store: Home, what: str, selection: str | None, registry: Registry) -> Case:
+    if (
+        what.endswith(".py")
+        and selection
+        and _is_input(selection)
+        and is_harness(pathlib.Path(what))
+    ):
+        what, selection = selection, what  # the order of `python fuzz_x.py FILE`
     file = pathlib.Path(what)
     if file.is_file():
         if selection is None:
@@ -108,7 +117,7 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
                     f"{LARGEST_BYTES >> 20} MiB: check the file name, or shorten the file with "
                     "head -c"
                 )
-            return Case(file.read_bytes(), selection)
+            return Case(file.read_bytes(), selection_of(selection))
         except OSError as error:
             raise FarmError(
                 f"{what}: {error.strerror}; name a crash ID or a readable file"
@@ -116,8 +125,12 @@ def _case(store: Home, what: str, selection: str | None, registry: Registry) -> 
     return replay_cases.of_crash(crashes.load(store, what), registry, selection)
 
 
+def _is_input(text: str) -> bool:
+    return pathlib.Path(text).is_file() and not is_harness(pathlib.Path(text))
+
+
 def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
-    name = f"{job.name} with {len(case.data)} bytes"
+    name = f"{short_form(job.name)} with {len(case.data)} bytes"
     if case.found_on not in ("", job.subject_version):
         click.echo(
             f"found on version {case.found_on}, which is not on a package index; "

@@ -23,6 +23,8 @@ STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed
 - `fixed`: it does not fail in the newest version that was tried.
 - `regressed`: it failed again after it was fixed.
 """
+RELEASED = "+"
+"""The prefix of a source digest that covers only a harness, whose package is a released version."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -98,12 +100,12 @@ def _is_later(
 
     An attempt on the same version or the same code that failed before is no evidence of a fix.
     """
-    if passed.source:
+    bad = {version_key(text) for text in (*seen_in, *(trial.version for trial in failing))}
+    if is_local(passed.source) or (passed.source and version_key(passed.version) in bad):
         return seen_s < passed.time_s and all(_differ(passed, trial) for trial in failing)
     if passed.version is None:
         times_s = [trial.time_s for trial in failing if trial.version is None]
         return min([seen_s, *times_s]) < passed.time_s
-    bad = {version_key(text) for text in (*seen_in, *(trial.version for trial in failing))}
     return version_key(passed.version) not in bad and any(
         version < version_key(passed.version) for version in bad
     )
@@ -111,7 +113,14 @@ def _is_later(
 
 def _differ(one: Trial, other: Trial) -> bool:
     """Return whether two attempts may have run different code."""
+    if not is_local(one.source) and one.version != other.version:
+        return True
     return not one.source or one.source != other.source
+
+
+def is_local(source: str) -> bool:
+    """Return whether a source digest is of code that no released version identifies."""
+    return bool(source) and not source.startswith(RELEASED)
 
 
 def version_key(text: str | None) -> Version:

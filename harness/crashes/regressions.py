@@ -1,5 +1,8 @@
 """Regression inputs, which once failed and are kept in a target's
-`regressions/<check>/<crash-id>`."""
+`regressions/<check>/<crash-id>`.
+
+Each harness and each function has its own folder there, which is named like its corpus.
+"""
 
 from __future__ import annotations
 
@@ -8,9 +11,11 @@ import re
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.targets.discovery.registry import Found
-from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.selection import Selected, select
 
 FOLDER = "regressions"
 _ID = re.compile(r"crash-[0-9a-f]{12}")
@@ -23,11 +28,26 @@ def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
     found = selected.found
     seen: set[str] = set()
     for root in dict.fromkeys((found.corpus, rulings.place(found))):
-        folder = root / FOLDER / selected.check_name
+        folder = root / FOLDER / _folder_of(selected)
         for path in sorted(folder.glob("crash-*")):
             if _ID.fullmatch(path.name) and path.is_file() and path.name not in seen:
                 seen.add(path.name)
                 yield path.name, path.read_bytes()
+
+
+def folder_for(crash: Crash, registry: Registry) -> str:
+    """Return the name of the folder for a crash's input, to pass to `keep` and `remove`.
+
+    Raise FarmError if the crash's harness or function no longer exists.
+    """
+    selection = crash.example.selection
+    if registry.found[crash.target].runs_named_code:
+        return _folder_of(select([selection.partition("==")[0]], registry)[0])
+    return parse(selection).check or crash.checks[0]
+
+
+def _folder_of(selected: Selected) -> str:
+    return selected.check_name if selected.subject.described is None else selected.corpus
 
 
 def keep(found: Found, check: str, crash: str, data: bytes) -> pathlib.Path:

@@ -18,6 +18,7 @@ from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.project_folders import up_to_root
 from fuzzfarm.targets.support.text_encoding import text_of
 
 FILE = "rulings.json"
@@ -116,13 +117,16 @@ def place(found: Found, start: pathlib.Path | None = None) -> pathlib.Path:
 
     The search for the project begins at `start`, which defaults to the working directory.
     """
-    project = find_project(start or pathlib.Path.cwd())
-    if project is not None:
+    start = start or pathlib.Path.cwd()
+    project = find_project(start)
+    if found.runs_named_code:
+        root = pathlib.Path(up_to_root(str(start.absolute()))[-1])
+    elif project is not None:
         root = project[0].parent
         if found.corpus.resolve().is_relative_to(root):
             return found.corpus
     elif {"site-packages", "dist-packages"} & set(found.corpus.parts):
-        root = start or pathlib.Path.cwd()
+        root = start
     else:
         return found.corpus
     return root / ".fuzzfarm" / found.name

@@ -87,7 +87,9 @@ def subject_digest(selected: Selected) -> str:
     if subject.described is None:
         return source_digest.digest(subject.package, modules, tuple(selected.found.sys_path))
     code = source_digest.digest(subject.package, modules, subject.described.folders)
-    return code + source_digest.of_files([*map(pathlib.Path, subject.described.files)])
+    return (
+        code + source_digest.of_files([*map(pathlib.Path, subject.described.files)]) if code else ""
+    )
 
 
 def project_digest(_selected: Selected) -> str:

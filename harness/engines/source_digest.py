@@ -62,6 +62,11 @@ def of_files(paths: Sequence[pathlib.Path]) -> str:
     return whole.hexdigest()[:DIGITS] if count else ""
 
 
+def is_released(package: str) -> bool:
+    """Return whether an installed distribution came from a package index."""
+    return _installed_from(package) is None
+
+
 def _installed_from(package: str) -> pathlib.Path | None:
     """Return the folder from which a distribution was installed.
 

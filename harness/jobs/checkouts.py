@@ -19,7 +19,8 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.discovery.selection import Selected, same_package
-from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.user_code import portable
 
 BUILD_FILES = ("pyproject.toml", "setup.py")
 _COPY = "source-of-the-subject"
@@ -48,27 +49,54 @@ def prepare(
     known = (*needed, f"{package or selected.subject_name} at {commit}", *subject.instrument)
     digest = hashlib.sha256("\n".join(known).encode()).hexdigest()[:8]
     folder = home_envs.absolute() / f"{package or 'own'}-git-{commit[:12]}-{digest}"
-    builds = any((source / name).is_file() for name in BUILD_FILES)
     requirement = f"{subject.package} @ {source.as_uri()}" if subject.package else str(source)
-    recipe = Recipe(
-        install=(*needed, requirement) if builds else needed,
-        known=known,
-        package=subject.package if builds else None,
-        finish=lambda site_packages: _link_source(site_packages, source, selected, builds),
-        limit_s=limit_s,
-    )
-    return environments.keep(folder, recipe, selected.found.brings)
+
+    def made(*, builds: bool) -> Environment:
+        recipe = Recipe(
+            install=(*needed, requirement) if builds else needed,
+            known=known,
+            package=subject.package if builds else None,
+            finish=lambda site_packages: _link_source(site_packages, source, selected, builds),
+            limit_s=limit_s,
+        )
+        return environments.keep(folder, recipe, selected.found.brings)
+
+    if not any((source / name).is_file() for name in BUILD_FILES):
+        return made(builds=False)
+    try:
+        return made(builds=True)
+    except MissingError:
+        if subject.package is not None or subject.described is None:
+            raise
+    return made(builds=False)  # the code was fuzzed without a build, so it may not have one
+
+
+def require_tested_code(selected: Selected) -> None:
+    """Raise FarmError if the subject is a harness that tests no other code."""
+    described = selected.subject.described
+    if selected.found.name != "pyharness" or described is None:
+        return
+    if described.project == described.settings.get("module"):
+        raise FarmError(
+            f"{selected.subject.summary} imports no code to test, and only that code is taken from "
+            "each revision: use `git bisect run fuzz replay CRASH-ID` to bisect the harness itself"
+        )
 
 
 def _link_source(
     site_packages: pathlib.Path, source: pathlib.Path, selected: Selected, builds: bool
 ) -> None:
     """Ensure that the subject comes from the revision and the target from the current code."""
+    described = selected.subject.described
     tops = sorted({name.partition(".")[0] for name in selected.subject.instrument})
+    roots = [source / "src", source]
+    if described is not None:  # the harness and its other packages do not come from the revision
+        tops = [described.project]
+        here = (pathlib.Path(portable(pathlib.Path(it))) for it in described.folders)
+        roots[:0] = [source / folder for folder in here if not folder.is_absolute()]
     _forget(site_packages, selected, tops)
     if builds and all(_holds(site_packages, top) for top in tops):
         return
-    roots = [root for root in (source / "src", source) if root.is_dir()]
     root = next((root for root in roots if all(_holds(root, top) for top in tops)), None)
     if root is None:
         raise MissingError(f"the source folder lacks the subject's modules: {', '.join(tops)}")

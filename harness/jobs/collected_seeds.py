@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
+import os
 import pathlib
 import shutil
 import tempfile
 
+from fuzzfarm.harness.jobs import environment_locks
 from fuzzfarm.targets.toolkit.kinds import Reference, Subject
 from fuzzfarm.targets.toolkit.references import load
 
@@ -20,7 +23,9 @@ def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathl
     """
     seeds = {hashlib.sha256(data).hexdigest(): data for data in load(collect)(subject)}
     folder = root / hashlib.sha256("".join(sorted(seeds)).encode()).hexdigest()[:16]
-    if folder.is_dir():
+    if environment_locks.use(folder):
+        with contextlib.suppress(OSError):  # `fuzz clean` reads the time of the last use
+            os.utime(folder)
         return folder
     root.mkdir(parents=True, exist_ok=True)
     draft = pathlib.Path(tempfile.mkdtemp(prefix=".new-", dir=root))
@@ -32,4 +37,5 @@ def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathl
         shutil.rmtree(draft, ignore_errors=True)
         if not folder.is_dir():  # otherwise another run has written the same seeds
             raise
+    environment_locks.use(folder)
     return folder

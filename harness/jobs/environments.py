@@ -130,7 +130,7 @@ def wanted_requirements(
     `with_` overrides the subject's pins for this version, which override the subject's general
     requirements. Raise FarmError if a requirement is malformed or `with_` names the pinned package.
     """
-    levels = [with_, _pins(subject, version), _required(subject)]
+    levels = [with_, _pins(subject, version), _required(subject), _also_imported(subject)]
     if subject.package is not None and version is not None:
         for text in with_:
             if same_package(requirements.read(text).name, subject.package):
@@ -151,6 +151,18 @@ def wanted_requirements(
 
 def _required(subject: Subject) -> tuple[str, ...]:
     return tuple(text for text in subject.requires if not text.startswith(requirements.PROGRAM))
+
+
+def _also_imported(subject: Subject) -> tuple[str, ...]:
+    """Return the other released packages that the user's harness or function is known to need."""
+    if subject.described is None:
+        return ()
+    from fuzzfarm.harness.engines.source_digest import is_released
+    from fuzzfarm.targets.support.user_code import distribution_of
+
+    tops = {name.partition(".")[0] for name in subject.instrument} - {subject.described.project}
+    tops -= {*sys.stdlib_module_names, *(pathlib.Path(it).stem for it in subject.described.files)}
+    return tuple(name for name in map(distribution_of, tops) if name and is_released(name))
 
 
 def _extras(subject: Subject) -> str:

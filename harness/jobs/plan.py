@@ -89,29 +89,47 @@ class Job:
 
     @property
     def source(self) -> str:
-        """A digest of the code under test; empty if a released version identifies it."""
-        return (
-            "" if self.environment.version is not None else self.usual_engine.digest(self.selected)
-        )
+        """A digest of the code under test; empty if a released version identifies it.
+
+        For the user's harness on a released version, it covers the harness alone.
+        """
+        is_pinned = self.environment.version is not None
+        code = "" if is_pinned else self.usual_engine.digest(self.selected)
+        described = self.selected.subject.described
+        if code or described is None or not described.files:
+            return code
+        from fuzzfarm.harness.crashes.lifecycle import RELEASED
+        from fuzzfarm.harness.engines.source_digest import of_files
+
+        files = of_files([*map(pathlib.Path, described.files)])
+        return RELEASED + files if self.subject_version else files
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """Return the specification for a child process of this job that works in `folder`."""
         engine = self.usual_engine
         forking = engine.forking or Forking("")
+        subject, sys_path = self.selected.subject, self.selected.found.sys_path
+        if subject.described is not None and self.environment.python != pathlib.Path(
+            sys.executable
+        ):
+            # The project's folders come last, or its checkout would hide the version under test.
+            sys_path = (*sys_path, *subject.described.folders)
+            described = dataclasses.replace(subject.described, folders=())
+            subject = dataclasses.replace(subject, described=described)
         return Spec(
             job=self.name,
             package=self.selected.found.module,
             check=self.selected.check_name,
             subject=self.selected.subject_name,
             folder=str(folder),
-            sys_path=self.selected.found.sys_path,
+            sys_path=sys_path,
             sandbox=self.sandbox(),
             uninstrumented=self.uninstrumented,
             loader=forking.loader,
             waits_for_server=forking.waits_for_server,
             memory_limit=engine.capabilities.memory_limit,
             tests_project=engine.capabilities.tests_project,
-            described=subjects.to_json(self.selected.subject),
+            described=subjects.to_json(subject),
         )
 
     def sandbox(self) -> str:
@@ -126,8 +144,7 @@ class Job:
     @property
     def corpus(self) -> str:
         """The name of the corpus, which all jobs of the check with this input format share."""
-        check, name = self.selected.check_name, self.inputs.name
-        return f"{check}-{name}" if name else check
+        return self.selected.corpus
 
     @property
     def dictionary(self) -> pathlib.Path | None:

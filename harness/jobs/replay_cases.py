@@ -7,11 +7,13 @@ import dataclasses
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
+from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
@@ -46,8 +48,8 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
     """
     target_of(crash, registry)
     example = crash.example
-    chosen = selection or example.selection
-    here = example.source or _is_installed(chosen, registry)
+    chosen = selection_of(selection, example.selection) if selection else example.selection
+    here = is_local(example.source) or _is_installed(chosen, registry)
     line = exact_fingerprint(crash)
     if selection is None and not example.requirements and here:
         chosen, _, found_on = chosen.partition("==")

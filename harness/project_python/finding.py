@@ -8,6 +8,8 @@ from __future__ import annotations
 import os
 import sys
 
+from fuzzfarm.targets.support.project_folders import nearest
+
 REMEMBERED = "python"
 """The file in the state directory that names the interpreter of the last `fuzz run --python`."""
 _TOOL_MARKERS = ("uv-receipt.toml", "pipx_metadata.json")
@@ -48,8 +50,8 @@ def take_option(words: list[str], option: str) -> str | None:
 
 
 def _remembered_file() -> str:
-    home = take_option(sys.argv.copy(), "--home") or os.environ.get("FUZZ_HOME") or ".fuzz"
-    return os.path.join(home, REMEMBERED)
+    home = take_option(sys.argv.copy(), "--home") or os.environ.get("FUZZ_HOME")
+    return os.path.join(home or nearest(".fuzz"), REMEMBERED)
 
 
 def remembered() -> str | None:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import open_target
@@ -55,12 +56,12 @@ def main(arguments: list[str]) -> int:
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
-    target = open_target(spec.package).target
+    open_target(spec.package)  # it reports a target that cannot be imported
     is_suite = spec.tests_project
     tracer = coverage.Coverage(
         data_file=None if is_suite else arguments[1],
         branch=True,
-        source_pkgs=list(target.subject(spec.subject).instrument),
+        source_pkgs=list(check_and_subject(spec)[1].instrument),
         config_file=False,
         messages=False,
     )

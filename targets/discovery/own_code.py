@@ -6,12 +6,16 @@ A path is recognized by its content. Text that is already a selection keeps its 
 from __future__ import annotations
 
 import pathlib
+import re
+import shlex
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.patterns import is_path
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit.references import load
 
 Options = Mapping[str, Sequence[str]]
@@ -22,6 +26,9 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 RECOGNIZERS: Final = (
     f"{BUILT_IN}.pyfunction.naming:recognize",
     f"{BUILT_IN}.pyharness.naming:recognize",
+)
+_OWN: Final = re.compile(
+    r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
 
 
@@ -43,6 +50,51 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
 def suite_of(text: str) -> str:
     """Return the selection for the Hypothesis tests that pytest collects from these arguments."""
     return f"pytest:tests@suite://{text}"
+
+
+def selection_of(text: str, like: str = "") -> str:
+    """Return the one selection that an argument stands for. Raise FarmError if there are several.
+
+    A harness or function gets the options of the selection `like`, such as its oracles.
+    """
+    options = named_in(like)[1]
+    options.pop("package", None)  # it belongs to the version, which `text` gives anew
+    first, *others = selections_of(text, options)
+    if others:
+        names = ", ".join(map(short_form, (first, *others[:7])))
+        raise FarmError(f"{text} matches {names}{' and more' * bool(others[7:])}: name one of them")
+    return first
+
+
+def named_in(selection: str) -> tuple[str, dict[str, list[str]]]:
+    """Return the harness or function of a selection and its options, or "" and none."""
+    found = _OWN.fullmatch(selection)
+    return split_options(found[1]) if found else ("", {})
+
+
+def short_form(selection: str) -> str:
+    """Return a selection or a job's name as users write it, for display.
+
+    >>> short_form("pyharness:atheris@file://fuzz/fuzz_x.py?max_len=64#2")
+    'fuzz/fuzz_x.py -max_len=64 #2'
+    >>> short_form("pyfunction:call@name://lib:loads?format=toml&package=lib==1.0")
+    'lib:loads@lib==1.0 --format toml'
+    >>> short_form("resp:parse@redis-py")
+    'resp:parse@redis-py'
+    """
+    found = _OWN.fullmatch(selection)
+    if found is None:
+        return selection
+    from fuzzfarm.targets.toolkit.companions import FLAGS
+
+    name, options = split_options(found[1])
+    package = "".join(f"@{it}" for it in options.pop("package", ()))
+    words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]
+    for key, values in options.items():
+        for value in map(shlex.quote, values):
+            words.append(f"-{key}={value}" if key in FLAGS else f"--{key} {value}")
+    version = f"(version {found[2][2:]})" if found[2] and not package else ""
+    return " ".join(filter(None, (*words, version, found[3])))
 
 
 def _names_target(text: str) -> bool:

@@ -60,6 +60,11 @@ class Found:
         return self.module.startswith(f"{BUILT_IN}.")
 
     @property
+    def runs_named_code(self) -> bool:
+        """Whether the target runs code that the user names, such as a harness or a function."""
+        return any(subject.describe for subject in self.target.subjects.values())
+
+    @property
     def brings(self) -> tuple[pathlib.Path, ...]:
         """The top-level package to link into a pinned environment, if it is in site-packages."""
         top = self.module.partition(".")[0]

@@ -37,6 +37,12 @@ class Selected:
         return not self.found.built_in or self.subject.described is not None
 
     @property
+    def corpus(self) -> str:
+        """The name of the corpus, which all jobs of the check with this input format share."""
+        name = self.check.inputs(self.subject).name
+        return f"{self.check_name}-{name}" if name else self.check_name
+
+    @property
     def name(self) -> str:
         """The selection that matches exactly this job, such as `resp:parse@redis-py==8.1.0`."""
         pin = f"=={self.version}" if self.version else ""

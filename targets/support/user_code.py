@@ -11,17 +11,16 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qs, quote, urlencode
 
-ROOT_MARKERS: Final = ("pyproject.toml", "setup.py", "setup.cfg", ".git")
-"""The files and folders that mark the root of a project."""
+from fuzzfarm.targets.support import project_folders
+
+ROOT_MARKERS: Final = project_folders.ROOT_MARKERS
 
 
 def project_root() -> pathlib.Path:
     """Return the nearest folder around the working directory that is a project, or else that
     directory itself.
     """
-    here = pathlib.Path.cwd()
-    marked = (it for it in (here, *here.parents) if any((it / m).exists() for m in ROOT_MARKERS))
-    return next(marked, here)
+    return pathlib.Path(project_folders.up_to_root(str(pathlib.Path.cwd()))[-1])
 
 
 def portable(path: pathlib.Path) -> str:

@@ -89,7 +89,7 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
     package = selected.subject.package
     if package is None:
         raise FarmError(
-            f"{crash.id}: subject {selected.subject_name} is not from a package, so it has no "
+            f"{crash.id}: {_named(selected)} is not from a package, so it has no "
             "released versions: name a checkout of it with --git PATH"
         )
     everything = released(package)
@@ -123,6 +123,11 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
     )
 
 
+def _named(selected: Selected) -> str:
+    described = selected.subject.described
+    return described.project if described else f"subject {selected.subject_name}"
+
+
 def _released(text: str | None, package: str, known: tuple[Version, ...]) -> Version | None:
     if text is None:
         return None
@@ -150,6 +155,7 @@ def of_checkout(
     if pre:
         raise FarmError("--pre applies only to released versions: omit it with --git")
     checkout = Revisions(git)
+    checkouts.require_tested_code(selected)
     start = None if bad is None else checkout.commit(bad)
     if start is not None and start not in checkout.commits:
         checkout = Revisions(git, start)  # for example, on another branch
@@ -206,7 +212,7 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
             "exactly one check and subject"
         )
     item = items[0]
-    if item.subject.package is None and item.found.built_in:
+    if item.subject.package is None and not item.is_users:
         raise FarmError(
             f"{crash.id}: subject {item.subject_name} is built into fuzzfarm and has no versions "
             "to search: only your own subjects and those from packages can be bisected"

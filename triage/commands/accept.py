@@ -13,7 +13,6 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.decisions import decide, without
@@ -73,8 +72,8 @@ def command(
         others = tuple(item for item in decided.accepted if item.crash not in names)
         return dataclasses.replace(decided, accepted=(*others, accepted))
 
+    check = regressions.folder_for(crash, registry)
     path, _ = decide(store, found, accept)
-    check = parse(crash.example.selection).check or crash.checks[0]
     if crash.example.has_secret:
         click.echo(
             f"{crash.id}  the input contains a secret, so it is not stored in the repository",

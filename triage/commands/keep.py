@@ -11,7 +11,6 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.text import safe
@@ -30,7 +29,7 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     """Store crash inputs in the repository as regression tests.
 
     Every later run of the crash's check replays the input first, on any subject. The contract test
-    also replays it.
+    also replays it. The input of a harness or function is replayed only on that one.
     """
     store = find_home(home or default_root())
     chosen = [crashes.load(store, item) for item in crash_ids]
@@ -40,7 +39,10 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
                 f"the input of {crash.id} contains a secret and must not go into the repository: "
                 "set the variable to a dummy value and find the crash again with a new --home"
             )
+    registry = discover()
     for crash in chosen:
-        check = parse(crash.example.selection).check or crash.checks[0]
-        path = regressions.keep(target_of(crash, discover()), check, crash.id, crash.data)
+        found = target_of(crash, registry)
+        path = regressions.keep(
+            found, regressions.folder_for(crash, registry), crash.id, crash.data
+        )
         click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")

@@ -9,8 +9,9 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.crashes.crash import STATES, to_json
+from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.similarity import likenesses
@@ -22,7 +23,7 @@ from fuzzfarm.triage.text import line, safe
     "--target",
     default="*",
     metavar="GLOB",
-    help="List only crashes of the targets that match GLOB.",
+    help="List only crashes of the targets that match GLOB, or of this harness, folder or function.",
 )
 @click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
 @click.option(
@@ -41,11 +42,12 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
     """
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)
+    named = {named_in(one)[0] for one in selections_of(target)} - {""}
     chosen = sorted(
         (
             crash
             for crash in known
-            if fnmatch.fnmatchcase(crash.target, target) and state in (None, crash.state)
+            if _matches(crash, target, named) and state in (None, crash.state)
         ),
         key=lambda crash: (crash.last_s, crash.id),
     )
@@ -71,3 +73,9 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()
+
+
+def _matches(crash: Crash, glob: str, named: set[str]) -> bool:
+    """Return whether the glob matches the crash's target, or one of its harnesses or functions."""
+    code = {named_in(f"{crash.target}:*@{subject}")[0] for subject in crash.subjects} - {""}
+    return bool(code & named) or any(fnmatch.fnmatchcase(it, glob) for it in (crash.target, *code))

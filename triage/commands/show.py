@@ -12,8 +12,9 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage import finding
+from fuzzfarm.triage import finding, plain_atheris
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
@@ -61,6 +62,7 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
         "state": f"{crash.state}{tried}",
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
+        "fuzzed": short_form(example.selection) if named_in(example.selection)[0] else "",
         "target": crash.target,
         "checks": ", ".join(crash.checks),
         "subjects": ", ".join(crash.subjects),
@@ -75,6 +77,7 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
         "input": f"{example.size_bytes} bytes{before}, sha256 {example.sha256}",
         "folder": str(folder),
         "replay": replay_command(crash, home),
+        "with atheris": plain_atheris.command(crash, folder / "input", pathlib.Path.cwd()),
     }
     for name, value in facts.items():
         if value:

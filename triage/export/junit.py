@@ -7,6 +7,7 @@ import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage import finding
@@ -80,7 +81,7 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
     facts = [
         f"state: {crash.state}" + (f", failed {crash.reproduced}" if crash.reproduced else ""),
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),
-        f"failed on: {crash.example.selection}",
+        f"failed on: {short_form(crash.example.selection)}",
         f"fingerprint: {crash.fingerprint}",
         f"input: {literal(crash.example.shown)}",
         f"replay: {replay_command(crash, home)}",

@@ -6,6 +6,7 @@ import pathlib
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.markup import code, fence, inline
@@ -81,7 +82,7 @@ def _facts(entry: Entry) -> Iterator[tuple[str, str]]:
     yield "State", f"{crash.state}{inline(tried)}"
     if entry.accepted is not None:
         yield "Accepted", inline(f"{entry.accepted.reason} {entry.accepted.upstream}".strip())
-    yield "Failed on", code(crash.example.selection)
+    yield "Failed on", code(short_form(crash.example.selection))
     yield "Also installed", ", ".join(map(code, crash.example.requirements))
     yield "Seen", f"{crash.count} times, {moment(crash.first_s)} to {moment(crash.last_s)}"
     for searched, found in crash.bisections.items():

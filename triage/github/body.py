@@ -12,7 +12,9 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.triage import finding
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.triage import finding, plain_atheris
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
@@ -76,7 +78,7 @@ def issue(crash: Crash, extras: Told) -> str:
 
 def report(crash: Crash, extras: Told) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
-    example = crash.example
+    selection = short_form(crash.example.selection)
     return [
         _what_failed(crash, extras),
         _facts(crash),
@@ -84,7 +86,7 @@ def report(crash: Crash, extras: Told) -> list[str]:
         *_input(crash),
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
-        f"Found by fuzzfarm as {code(crash.id)} with {code(example.selection[:MAX_FACT])}. "
+        f"Found by fuzzfarm as {code(crash.id)} with {code(selection[:MAX_FACT])}. "
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
         *_test(extras),
@@ -215,6 +217,8 @@ def _replay(crash: Crash) -> str:
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
+        if command := plain_atheris.command(crash, pathlib.Path("input"), project_root()):
+            lines += ["# or, without fuzzfarm:", command]
     return "\n".join(lines)
 
 

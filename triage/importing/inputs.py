@@ -14,6 +14,7 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.runs.reproduction import TRIES
+from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.importing.entry import Entry
@@ -21,7 +22,7 @@ from fuzzfarm.triage.importing.entry import Entry
 
 def job_of(selection: str, registry: Registry, home: Home) -> Job:
     """Return the job that `--on` selects; raise FarmError unless there is exactly one."""
-    jobs, missing = make_jobs([selection], registry, home, (), 1)
+    jobs, missing = make_jobs([selection_of(selection)], registry, home, (), 1)
     if len(jobs) == 1:
         return jobs[0]
     if not jobs:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.archive.pack import Key
     from fuzzfarm.harness.archive.prune import Pruned
     from fuzzfarm.harness.jobs.plan import Job
+    from fuzzfarm.targets.discovery.registry import Registry
 
 
 @click.command("prune")
@@ -30,8 +31,8 @@ if TYPE_CHECKING:
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Remove corpus inputs that add no coverage.
 
-    Each SELECTION is TARGET[:CHECK][@SUBJECT], as for `fuzz run`. The selected subjects run all
-    inputs again. The default is every subject that has used the corpus.
+    Each SELECTION is TARGET[:CHECK][@SUBJECT], a path or a function, as for `fuzz run`. The
+    selected subjects run all inputs again. The default is every subject that has used the corpus.
 
     An input is kept if any other subject needs it or has not measured it yet. A corpus with at most
     64 inputs is not pruned.
@@ -58,12 +59,15 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     from fuzzfarm.harness.runs.corpora import reader_of
     from fuzzfarm.harness.runs.corpus_claims import Claims
     from fuzzfarm.harness.workers.corpus_backlog import FEW
+    from fuzzfarm.targets.discovery.own_code import selections_of
     from fuzzfarm.targets.discovery.registry import discover
 
     registry = discover()
     large = {key for key in local_corpus.keys(store) if len(local_corpus.files(store, key)) > FEW}
     targets = sorted({key.target for key in large} & registry.found.keys())
-    texts = selections or tuple(f"{target}:*@*" for target in targets)
+    texts = [one for text in selections for one in selections_of(text)] or [
+        text for name in targets for text in _all_subjects(store, registry, name)
+    ]
     jobs, missing = make_jobs(texts, registry, store, (), 1) if texts else ([], [])
     for line in missing if selections else ():
         click.echo(f"left out: {line}", err=True)
@@ -78,6 +82,17 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
             continue
         found.setdefault(key, []).append(job)
     return found
+
+
+def _all_subjects(store: Home, registry: Registry, target: str) -> list[str]:
+    """Return selections for every subject of a target that may have used the corpus."""
+    from fuzzfarm.harness.archive.named_code import selections_in
+
+    found = registry.found[target]
+    if found.runs_named_code:
+        return [item.name for item in selections_in(store, registry) if item.found is found]
+    is_selectable = not all(subject.argument for subject in found.target.subjects.values())
+    return [f"{target}:*@*"] if is_selectable else []
 
 
 def _lines(pruned: Pruned) -> list[str]:

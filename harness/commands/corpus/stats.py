@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.home import default_root, find_home
 
@@ -18,25 +19,45 @@ if TYPE_CHECKING:
 
 
 @click.command("stats")
+@click.argument(
+    "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
+)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
-def command(home: pathlib.Path | None, as_json: bool) -> None:
+def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Show the size and age of each check's corpus.
 
     For each subject, also show how many inputs add coverage, are not yet measured, or are excluded
-    because they failed.
+    because they failed. Each SELECTION is as for `fuzz run`; the default is every corpus.
     """
     from fuzzfarm.harness.archive import local_corpus, stats
 
     store = find_home(home or default_root())
-    found = [stats.of(store, key) for key in local_corpus.keys(store)]
+    keys = local_corpus.keys(store)
+    if selections:
+        wanted = _corpora(selections)
+        keys = [key for key in keys if (key.target, key.check) in wanted]
+    found = [stats.of(store, key) for key in keys]
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in found], indent=2))
         return
     if not found:
-        click.echo(f"{store.root} has no corpus yet: `fuzz run` creates one", err=True)
+        click.echo(
+            f"{store.root} has no {'such ' * bool(selections)}corpus yet: `fuzz run` creates one",
+            err=True,
+        )
         return
     click.echo("\n".join(line for item in found for line in _lines(item)))
+
+
+def _corpora(selections: tuple[str, ...]) -> set[tuple[str, str]]:
+    """Return the target and the corpus name of each selected check."""
+    from fuzzfarm.targets.discovery.own_code import selections_of
+    from fuzzfarm.targets.discovery.registry import discover
+    from fuzzfarm.targets.discovery.selection import select
+
+    texts = [one for text in selections for one in selections_of(text)]
+    return {(item.found.name, item.corpus) for item in select(texts, discover())}
 
 
 def _lines(item: Stats) -> list[str]:
