@@ -13,7 +13,7 @@ import types
 from typing import Any, Final
 
 _SELF: Final = "__fuzzfarm_suspending__"
-"""The global name under which the rewritten code finds this module."""
+"""The global name under which the rewritten code finds the names that it needs."""
 
 
 class Suspended(BaseException):
@@ -46,7 +46,9 @@ def is_suspending() -> bool:
 
 def execute(tree: ast.Module, path: str, namespace: dict[str, Any]) -> None:
     """Run a harness in a namespace, and let `Suspended` propagate."""
-    namespace[_SELF] = sys.modules[__name__]
+    namespace[_SELF] = types.SimpleNamespace(
+        KeptOpen=KeptOpen, Suspended=Suspended, is_suspending=is_suspending
+    )
     code: types.CodeType = compile(_rewritten(tree), path, "exec", dont_inherit=True)
     exec(code, namespace)
 

@@ -23,7 +23,7 @@ from fuzzfarm.triage.text import line, safe
     "--target",
     default="*",
     metavar="GLOB",
-    help="List only crashes of the targets that match GLOB, or of this harness, folder or function.",
+    help="List only crashes of the targets that match GLOB, or of a harness or function.",
 )
 @click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
 @click.option(

@@ -25,13 +25,16 @@ from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery import descriptions
+from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Found, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
@@ -39,6 +42,8 @@ from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
+_DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
+_HARNESS = "fuzzfarm.targets.pyharness.standalone"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
@@ -54,10 +59,33 @@ class _Case:
     found: Found
     check: Fuzz | Wire
     subject: Subject
+    harness: str = ""
+    """The path of the user's atheris harness, if that is the subject."""
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
+        return bool(self.harness) or isolated.is_wanted(self.crash)
 
     @property
     def test(self) -> str:
         return f"test_{self.crash.id.replace('-', '_')}"
+
+    @property
+    def detector(self) -> str:
+        """The injection detector that reported the crash, which the test needs too, or ""."""
+        return injection.detector_of(self.crash.example.failure.about)
+
+    @property
+    def roots(self) -> tuple[str, ...]:
+        """The folders that the path detector allows, as the user's project names them."""
+        given = named_in(self.crash.example.selection)[1].get("root")
+        return tuple(given or self.check.roots)
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The functions that the test calls."""
+        return (self.check.check, self.subject.adapter, *[_DETECTING] * bool(self.detector))
 
     @property
     def is_row(self) -> bool:
@@ -80,7 +108,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
             "so that every run checks it"
         )
     case = _case(crash, registry)
-    wanted = (_start(case.check.check), _start(case.subject.adapter))
+    wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
     *before, last = input_sequences.split(crash.data)
     constants = {"DATA": of_bytes(last)}
@@ -88,7 +116,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
     modules = ["base64", "zlib"] if is_packed(constants["DATA"]) else []
     modules += ["contextlib"] if before else []
-    if isolated.is_wanted(crash):
+    if case.is_isolated:
         modules += isolated.modules(crash.kind)
     awaits = _may_be_asynchronous(case, closure)
     modules += isolated.AWAITED_MODULES if awaits else []
@@ -113,7 +141,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
         *(isolated.AWAITED if awaits else ()),
         *_test(case, dataclasses.replace(calls, awaits=awaits), others),
     ]
-    last_part = ['if __name__ == "__main__":\n    main()'] if isolated.is_wanted(crash) else []
+    last_part = ['if __name__ == "__main__":\n    main()'] if case.is_isolated else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
     if (shown := mask(source)) != source:  # the copied code contains a secret
@@ -153,12 +181,22 @@ def _case(crash: Crash, registry: Registry) -> _Case:
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
         )
+    if found.name == "pyharness":
+        return _harness_case(crash, pattern, registry)
     if what := engine_of(check).not_exportable:
         raise FarmError(
             f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
             f"replay it with 'fuzz replay {crash.id}'"
         )
     return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
+
+
+def _harness_case(crash: Crash, pattern: Pattern, registry: Registry) -> _Case:
+    """Return the case whose check and adapter run the user's harness without fuzzfarm."""
+    (item,) = select([crash.example.selection.partition("==")[0]], registry)
+    check = dataclasses.replace(cast("Fuzz", item.check), check=f"{_HARNESS}:call_harness")
+    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
+    return _Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
 
 
 def _roots(case: _Case) -> tuple[str, ...]:
@@ -203,9 +241,13 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
 
 def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
-    references = (case.check.check, case.subject.adapter)
-    check, adapter = (reference.partition(":")[2] for reference in references)
+    references = case.references
+    check, adapter = (reference.partition(":")[2] for reference in references[:2])
+    if case.detector:
+        check = f"detecting({check}, {(case.detector,)!r}, {case.roots!r})"
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
+    if case.harness:
+        made = f"{adapter}({case.harness!r}, __file__)"
     if flat:
         return isolated.Calls((), made, check, behind=case.is_row)
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
@@ -223,7 +265,7 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
 def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
     """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
-    if isolated.is_wanted(case.crash):
+    if case.is_isolated:
         test, *rest = isolated.source(case.crash.kind, case.check, calls)
     else:
         subject = calls.call(calls.subject)
@@ -244,10 +286,15 @@ def _title(crash: Crash) -> str:
 
 def _docstring(case: _Case, closure: Closure) -> str:
     crash, subject = case.crash, case.subject
+    origin = (
+        f"target {case.found.name}, check {case.pattern.check} ({case.check.summary}), subject "
+        f"{case.pattern.subject} ({subject.summary})"
+    )
+    values = notes.split(crash.example.failure.text)[0] if case.harness else []
     paragraphs = [
         crash.title,
-        f"{crash.id}, found by fuzzing: target {case.found.name}, check {case.pattern.check} "
-        f"({case.check.summary}), subject {case.pattern.subject} ({subject.summary}).",
+        f"{crash.id}, found by fuzzing: {subject.summary if case.harness else origin}.",
+        *values[: finding.MAX_LINES],
         " ".join(_history(crash)),
         _promise(case, closure),
         f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
@@ -289,7 +336,7 @@ def _promise(case: _Case, closure: Closure) -> str:
 def _needed(case: _Case, closure: Closure) -> list[str]:
     """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
-    needed = ["pytest", *_others(case, closure).values()]
+    needed = ["pytest", *(["atheris"] if case.harness else _others(case, closure).values())]
     if subject.package is not None:
         needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
     return needed
@@ -302,6 +349,8 @@ def _others(case: _Case, closure: Closure) -> dict[str, str]:
     environment contained only the subject's requirements.
     """
     subject, with_ = case.subject, case.crash.example.requirements
+    if case.harness:  # without atheris, its test must fail and not be skipped
+        return {}
     if subject.package is not None and (
         with_ or _version(subject.package, tuple(sys.path)) != case.pattern.version
     ):

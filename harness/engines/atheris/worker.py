@@ -22,8 +22,12 @@ from typing import Any, cast
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
+<<<<<<< HEAD
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
+=======
+from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
+>>>>>>> inj
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
     code_words,
@@ -98,7 +102,7 @@ class Engine:
         self._failed: bytes | None = None
         """The coverage counters of the last failing execution."""
         self._switch = Compares(loaded.own).switch
-        self._has_coverage = False
+        self._has_coverage = self._has_probed = False
         self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
         self._memory = last_input.create(self._folder, loaded.check.max_size_bytes)
         self._execute, self._count, self._once = self._make_execute()
@@ -170,6 +174,10 @@ class Engine:
             leaks.watch.look()
         if executions == self._runs > 1:  # libFuzzer ends the process without a warning
             self.report()
+        if executions > self._runs > 1 and self._has_probed:
+            self._leave(signal.SIGTERM, None)
+        if executions == self._runs:
+            return executions + 1
         following = (1 << executions.bit_length(), executions - executions % STRETCH + STRETCH)
         return min((*following, self._runs) if self._runs > executions else following)
 
@@ -418,6 +426,7 @@ class Engine:
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
         usual = mixed(self._grammar, ways, bytewise)
+<<<<<<< HEAD
         described = self._loaded.subject.described
         if described is not None and self._grammar is None:
             head = described.settings.get("head_bytes", 0)
@@ -425,6 +434,15 @@ class Engine:
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
         return self._harness.mutator(usual) if self._harness else usual
+=======
+        return steered(self._harness.mutator(usual) if self._harness else usual, self._probe)
+
+    def _probe(self, data: bytes) -> None:
+        """Execute an input of the injection detectors, which the fuzzer does not count."""
+        if len(data) <= self._max_len:
+            self._has_probed = True
+            self._execute(data)
+>>>>>>> inj
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
