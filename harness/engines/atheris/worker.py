@@ -22,12 +22,8 @@ from typing import Any, cast
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, seed_inputs
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS, run_with_hooks
-<<<<<<< HEAD
-from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
-from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
-=======
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
->>>>>>> inj
+from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
     code_words,
@@ -426,15 +422,12 @@ class Engine:
         check = self._loaded.check
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
         usual = mixed(self._grammar, ways, bytewise)
-<<<<<<< HEAD
         described = self._loaded.subject.described
         if described is not None and self._grammar is None:
             head = described.settings.get("head_bytes", 0)
             path = self._spec.dictionary
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
-        return self._harness.mutator(usual) if self._harness else usual
-=======
         return steered(self._harness.mutator(usual) if self._harness else usual, self._probe)
 
     def _probe(self, data: bytes) -> None:
@@ -442,7 +435,6 @@ class Engine:
         if len(data) <= self._max_len:
             self._has_probed = True
             self._execute(data)
->>>>>>> inj
 
     def _arguments(self) -> list[str]:
         spec, check = self._spec, self._loaded.check
