@@ -23,7 +23,7 @@ from fuzzfarm.harness.engines.atheris import libfuzzer_options
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
-from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed
+from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
@@ -344,6 +344,7 @@ class Engine:
             note=remarks.told(),
             is_blind=self._is_blind(),
             untested=remarks.untested_counts(),
+            rejections=remarks.rejection_counts(),
         )
         self._channel.say(progress)
 
@@ -425,7 +426,12 @@ class Engine:
             path = self._spec.dictionary
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
-        return self._harness.mutator(usual) if self._harness else usual
+        usual = self._harness.mutator(usual) if self._harness else usual
+        return steered(usual, self._execute, self._max_len, self._leave_at_limit)
+
+    def _leave_at_limit(self) -> None:
+        if self._count() >= self._runs > 1:
+            self._leave(signal.SIGTERM, None)
 
     def _arguments(self) -> list[str]:
         arguments = [
