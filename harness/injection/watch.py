@@ -31,8 +31,8 @@ _SITE_DEPTH: Final = 3
 Examine = Callable[..., Sink | None]
 
 
-class Stopped(SystemExit):
-    """The exception that replaces a dangerous call. Threads end silently with a `SystemExit`."""
+class Stopped(BaseException):
+    """The exception that replaces a dangerous call in the main thread."""
 
 
 class Settings(NamedTuple):
@@ -84,7 +84,7 @@ class Watch:
             try:
                 result = run(data, subject)
             except BaseException:
-                if self._outcome is None:
+                if not self._has_stopped():
                     raise
                 result = None
             return result if self._outcome is None else self._conclude()
@@ -97,14 +97,17 @@ class Watch:
         try:
             test()
         except BaseException:
-            if self._outcome is None:
+            if not self._has_stopped():
                 raise
-        if self._outcome is not None:
+        if self._has_stopped():
             self._conclude()
 
     def close(self) -> None:
         """Let all later calls of this process pass."""
         self._input = None
+
+    def _has_stopped(self) -> bool:
+        return self._outcome is not None
 
     def _conclude(self) -> None:
         outcome, self._outcome = self._outcome, None
@@ -127,7 +130,9 @@ class Watch:
         finally:
             self._examining.discard(thread)
         if stops:
-            raise Stopped("fuzzfarm stopped a call that the input controls")
+            # Another thread may outlive the execution, and only SystemExit ends it silently.
+            is_main = thread == threading.main_thread().ident
+            raise (Stopped if is_main else SystemExit)("fuzzfarm stopped a call that the input controls")
 
     def _stops(self, event: str, arguments: tuple[Any, ...], caller: FrameType) -> bool:
         """Examine a call, record the outcome, and return whether the call must not run."""

@@ -34,17 +34,23 @@ _OWN: Final = re.compile(
 
 def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     """Return the selections that a command-line argument stands for."""
-    if "://" in text or _names_target(text):
+    if "://" in text or names_target(text):
         return (text,)
+    found = recognized(text, options)
+    if not found and (is_path(text) or pathlib.Path(text).is_dir()):
+        return (suite_of(text),)
+    if found and pathlib.Path(text).is_dir() and has_tests(pathlib.Path(text)):
+        return (*found, suite_of(text))
+    return found or (text,)
+
+
+def recognized(text: str, options: Options | None = None) -> tuple[str, ...]:
+    """Return the selections for a harness, a folder of harnesses or a function, or else none."""
     found: list[str] = []
     for reference in RECOGNIZERS:
         recognize: Recognizer = load(reference)
         found += recognize(text, options or {})
-    if not found and (is_path(text) or pathlib.Path(text).is_dir()):
-        return (suite_of(text),)
-    if found and pathlib.Path(text).is_dir() and has_tests(pathlib.Path(text)):
-        found.append(suite_of(text))
-    return tuple(found) or (text,)
+    return tuple(found)
 
 
 def suite_of(text: str) -> str:
@@ -97,7 +103,7 @@ def short_form(selection: str) -> str:
     return " ".join(filter(None, (*words, version, found[3])))
 
 
-def _names_target(text: str) -> bool:
+def names_target(text: str) -> bool:
     """Return whether the text begins with the name of a target, even of a broken one."""
     name = text.partition("@")[0].partition(":")[0].casefold()
     if "/" in name or "." in name:
