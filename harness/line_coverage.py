@@ -10,22 +10,17 @@ import contextlib
 import dataclasses
 import json
 import pathlib
-import subprocess
 import tempfile
 from collections.abc import Sequence
-from typing import Any
 
-from fuzzfarm.harness.early_start import variables
-from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.workers.line_tracer import ANSWER
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LIMIT_S = 1800.0
 """The time limit for one batch of inputs, in wall-clock seconds."""
-_PACKAGE = "fuzzfarm.harness.workers"
 BATCH = 500
 """Inputs per process. An input that crashes its process only loses the coverage of its batch."""
 
@@ -80,50 +75,10 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
         batches.insert(0, ())  # an empty batch runs the test's explicit examples
     for number, batch in enumerate(batches):
         with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
-            try:
-                ran = _batch(job, batch, pathlib.Path(name), folder / f"coverage.{number}")
-            except subprocess.TimeoutExpired:  # the CPU timer cannot stop a sleeping input
-                ran = None
-        done, lost = (done, lost + 1) if ran is None else (done + ran, lost)
+            task = ["line_tracer", str(folder.absolute() / f"coverage.{number}")]
+            ran = single_task.run(job, task, batch, pathlib.Path(name), LIMIT_S)
+        done, lost = (done, lost + 1) if ran is None else (done + ran["inputs"], lost)
     return done, lost
-
-
-def _batch(
-    job: Job, batch: Sequence[pathlib.Path], scratch: pathlib.Path, data: pathlib.Path
-) -> int | None:
-    """Run one batch, and return how many inputs ran, or None if an input ended the process."""
-    inputs = tuple(str(path.absolute()) for path in batch)
-    spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=inputs)
-    spec.write(scratch / "spec.json")
-    command = [str(job.environment.python), "-P", "-m", _PACKAGE, f"{_PACKAGE}.line_tracer"]
-    # A sandboxed child creates its own scratch folder, and test paths are relative to the working
-    # directory. Both kinds of child therefore stay in the working directory.
-    stays = spec.sandbox or spec.tests_project
-    ended = subprocess.run(
-        [*command, str(scratch / "spec.json"), str(data.absolute())],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        env=variables(command[0]),
-        cwd=None if stays else scratch,
-        timeout=LIMIT_S,
-        process_group=0,
-        check=False,
-    )
-    if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:
-        return None
-    try:
-        answer: dict[str, Any] = json.loads((scratch / ANSWER).read_bytes())
-    except (OSError, ValueError):
-        text = ended.stderr.decode(errors="replace").strip()
-        if ended.returncode >= 0 and "Traceback" not in text:  # an input called `os._exit`
-            return None
-        raise RuntimeError(
-            f"{job.name}: the coverage process ended unexpectedly: {text[-2000:]}"
-        ) from None
-    if "refused" in answer:
-        kind = MissingError if answer["exit_code"] == MissingError.exit_code else FarmError
-        raise kind(answer["refused"])
-    return int(answer["inputs"])
 
 
 def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple[Part, ...]:

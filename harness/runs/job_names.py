@@ -1,4 +1,4 @@
-"""Shortens the names of jobs on functions to what the user typed, for the console."""
+"""Shortens the names of jobs on functions and harnesses to what the user typed, for the console."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-_FUNCTION: Final = re.compile(r"pyfunction:\w+@name://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?")
+_OWN_CODE: Final = re.compile(
+    r"py\w+:\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
+)
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
@@ -16,6 +18,6 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     >>> shortened(["pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2"])
     {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
     """
-    short = {job: it.expand(r"\1\2\3") if (it := _FUNCTION.fullmatch(job)) else job for job in jobs}
+    short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
     counts = collections.Counter(short.values())
     return {job: name if counts[name] == 1 else job for job, name in short.items()}

@@ -8,7 +8,6 @@ its explicit examples.
 
 from __future__ import annotations
 
-import json
 import pathlib
 import signal
 import sys
@@ -16,7 +15,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol import answers, last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
@@ -29,9 +28,6 @@ if TYPE_CHECKING:
     from coverage import Coverage
 
     from fuzzfarm.targets.pytest.suite import TestSuite
-
-ANSWER = "traced.json"
-"""The name of the file with the result, in the folder of the job."""
 
 _SCRIPTS = frozenset(("setup.py", "noxfile.py"))
 """The files that build a project. They are not code under test."""
@@ -49,7 +45,7 @@ def _interrupt(_number: int, _frame: object) -> None:
 
 
 def main(arguments: list[str]) -> int:
-    """Trace the job, and write to the file `ANSWER` how many inputs ran, or why none did."""
+    """Trace the job, and answer how many inputs ran, or why none did."""
     import coverage
 
     limits.die_with_parent()
@@ -78,16 +74,15 @@ def main(arguments: list[str]) -> int:
         tracer.start()
     try:
         loaded = load_job(spec, instrumented=False, on_project=trace_project)
-        result: dict[str, object] = {"inputs": _run(spec, loaded)}
+        result: dict[str, object] | FarmError = {"inputs": _run(spec, loaded)}
     except FarmError as error:
-        result = {"refused": str(error), "exit_code": error.exit_code}
+        result = error
     else:
         tracer.stop()
         tracer.save()
         if loaded.suite is not None:
             _save_project(tracer, loaded.suite, arguments[1])
-    # The code under test may have printed half a line, or may print more when it ends.
-    pathlib.Path(spec.folder, ANSWER).write_text(json.dumps(result), encoding="utf-8")
+    answers.write(pathlib.Path(spec.folder), result)
     return 0
 
 

@@ -10,6 +10,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
@@ -61,7 +62,8 @@ def describe_targets(asked: Asked) -> None:
     # A test contains its input, so only crashes that the artifact holds anyway get one.
     for crash in crashes(asked.folder):
         try:
-            descriptions.write_test(folder, crash.id, source=pytest_file(crash, registry, library))
+            source = pytest_file(crash, registry, library, Home(asked.home.absolute()))
+            descriptions.write_test(folder, crash.id, source=source)
         except FarmError as error:
             descriptions.write_test(folder, crash.id, error=str(error))
     (asked.folder / FUZZED).write_text(asked.name, encoding="utf-8")

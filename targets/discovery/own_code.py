@@ -95,6 +95,7 @@ def short_form(selection: str) -> str:
 
     name, options = split_options(found[1])
     package = "".join(f"@{it}" for it in options.pop("package", ()))
+    options.pop("in", None)  # the folder of a function follows from the path that was typed
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]
     for key, values in options.items():
         for value in map(shlex.quote, values):

@@ -72,7 +72,7 @@ def command(
     chosen = _chosen(store, crash_ids, states)
     registry = discover()
     if form == "pytest":
-        return _write_tests(chosen, registry, output) or damaged_folders.exit_code()
+        return _write_tests(chosen, registry, output, store) or damaged_folders.exit_code()
     match form:
         case "json":
             text = records.document(_without_secret_inputs(chosen))
@@ -117,7 +117,7 @@ def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
     return [crash for crash in chosen if not crash.example.has_secret]
 
 
-def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) -> int:
+def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, store: Home) -> int:
     """Write a test file for each crash and return the exit code.
 
     A crash that cannot be exported makes the exit code 2, but does not stop the others.
@@ -133,7 +133,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
                 f"{len(chosen)} tests do not fit into one file: name a folder with --output, "
                 "or give one crash ID"
             )
-        _write(output, pytest_file(chosen[0], registry))
+        _write(output, pytest_file(chosen[0], registry, home=store))
         return 0
     code, library = 0, Library()
     try:
@@ -145,7 +145,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path) 
     for crash in chosen:
         path = output / file_name(crash)
         try:
-            _write(path, pytest_file(crash, registry, library))
+            _write(path, pytest_file(crash, registry, library, store))
         except FarmError as error:
             click.echo(f"triage: {safe(str(error))}", err=True)
             code = error.exit_code

@@ -197,7 +197,7 @@ def _results(
     access = Access(request.api, token, timeout_s, request.pace)
     tracker = Tracker(access, request.repo, patience)
 
-    details = _details_of(registry)
+    details = _details_of(registry, known[0])
 
     def filing() -> tuple[Filing, list[Candidate]]:
         name, private = tracker.open()
@@ -266,7 +266,7 @@ def _noted(candidate: Candidate, repo: str) -> Candidate:
     return candidate
 
 
-def _details_of(registry: Registry) -> Callable[[Crash], Told]:
+def _details_of(registry: Registry, home: Home) -> Callable[[Crash], Told]:
     """Return a function that collects a crash's check summaries and its stand-alone test.
 
     All its calls share one cache of parsed source code.
@@ -282,7 +282,7 @@ def _details_of(registry: Registry) -> Callable[[Crash], Told]:
         try:
             from fuzzfarm.triage.export.standalone import pytest_file
 
-            return Told(invariants, test=pytest_file(crash, registry, library))
+            return Told(invariants, test=pytest_file(crash, registry, library, home))
         except FarmError as reason:
             return Told(invariants, no_test=str(reason))
 

@@ -39,6 +39,8 @@ class Calls:
     """Whether the inputs of `BEFORE` have to run first."""
     awaits: bool = False
     """Whether the check or the adapter may be asynchronous (see `AWAITED`)."""
+    statement: str = ""
+    """The statement to run instead of the check, if there is one."""
 
     def call(self, expression: str) -> str:
         """Return an expression for the result of a call, which is awaited if necessary."""
@@ -46,6 +48,8 @@ class Calls:
 
     def run(self, subject: str) -> str:
         """Return the statements that run the check on `DATA`, with `subject` as its subject."""
+        if self.statement:
+            return self.statement
         last = self.call(f"{self.check}(DATA, {subject})")
         first = self.call(f"{self.check}(data, {subject})")
         return f"{_BEFORE.format(call=first)}\n{last}" if self.behind else last
@@ -99,7 +103,7 @@ def _main(kind: str, check: Check, calls: Calls) -> str:
     head = "faulthandler.enable()\nresource.setrlimit(resource.RLIMIT_CORE, (0, 0))\n"
     whole = textwrap.indent(f"{head}{body}\nos._exit(PASSED)", "    ")
     return (
-        f'def main() -> None:\n    """Run the check on DATA, in a process of its own."""\n{whole}'
+        f'def main() -> None:\n    """Run the failing input, in a process of its own."""\n{whole}'
     )
 
 

@@ -23,6 +23,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.own_code import named_in
@@ -38,6 +39,7 @@ from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
+from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
@@ -61,11 +63,13 @@ class _Case:
     subject: Subject
     harness: str = ""
     """The path of the user's atheris harness, if that is the subject."""
+    call: Call | None = None
+    """The code that replaces the check and the adapter, if the subject is a named function."""
 
     @property
     def is_isolated(self) -> bool:
         """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
-        return bool(self.harness) or isolated.is_wanted(self.crash)
+        return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
 
     @property
     def test(self) -> str:
@@ -85,7 +89,8 @@ class _Case:
     @property
     def references(self) -> tuple[str, ...]:
         """The functions that the test calls."""
-        return (self.check.check, self.subject.adapter, *[_DETECTING] * bool(self.detector))
+        usual = () if self.call else (self.check.check, self.subject.adapter)
+        return (*usual, *[_DETECTING] * bool(self.detector))
 
     @property
     def is_row(self) -> bool:
@@ -93,11 +98,14 @@ class _Case:
         return len(input_sequences.split(self.crash.data)) > 1
 
 
-def pytest_file(crash: Crash, registry: Registry, library: Library | None = None) -> str:
+def pytest_file(
+    crash: Crash, registry: Registry, library: Library | None = None, home: Home | None = None
+) -> str:
     """Return the source of a test file for `crash`, whose target is in `registry`.
 
-    Calls with the same `library` share the analysis of common code. Raise FarmError if the target,
-    check or subject does not exist, or if their code cannot be copied into one file.
+    Calls with the same `library` share the analysis of common code. `home` has the environments of
+    pinned versions. Raise FarmError if the target, check or subject does not exist, or if their
+    code cannot be copied into one file.
     """
     if described := os.environ.get(DESCRIPTIONS):
         return descriptions.recorded_test(pathlib.Path(described), crash.id)
@@ -107,14 +115,24 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
             f"{crash.id}`, "
             "so that every run checks it"
         )
-    case = _case(crash, registry)
+    case = _case(crash, registry, home)
     wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
+    if case.call and not case.is_isolated:
+        parts = [_docstring(case, closure), *case.call.top, _function(case, case.call.body)]
+        _require_python(crash, source := mask(_joined(parts)), source)
+        return printable.python(source)
+    return _with_copied_code(case, closure)
+
+
+def _with_copied_code(case: _Case, closure: Closure) -> str:
+    """Return a test file that includes the code of the closure."""
+    crash = case.crash
     *before, last = input_sequences.split(crash.data)
-    constants = {"DATA": of_bytes(last)}
+    constants = {} if case.call and not case.detector else {"DATA": of_bytes(last)}
     if before:
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
-    modules = ["base64", "zlib"] if is_packed(constants["DATA"]) else []
+    modules = ["base64", "zlib"] if any(map(is_packed, constants.values())) else []
     modules += ["contextlib"] if before else []
     if case.is_isolated:
         modules += isolated.modules(crash.kind)
@@ -154,7 +172,7 @@ def file_name(crash: Crash) -> str:
     return f"test_{crash.id.replace('-', '_')}.py"
 
 
-def _case(crash: Crash, registry: Registry) -> _Case:
+def _case(crash: Crash, registry: Registry, home: Home | None) -> _Case:
     if crash.example.has_secret:
         raise FarmError(
             f"{crash.id} cannot be exported as a test, because its input contains a secret: "
@@ -181,8 +199,8 @@ def _case(crash: Crash, registry: Registry) -> _Case:
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
         )
-    if found.name == "pyharness":
-        return _harness_case(crash, pattern, registry)
+    if found.runs_named_code:
+        return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
             f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
@@ -191,10 +209,14 @@ def _case(crash: Crash, registry: Registry) -> _Case:
     return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
 
 
-def _harness_case(crash: Crash, pattern: Pattern, registry: Registry) -> _Case:
-    """Return the case whose check and adapter run the user's harness without fuzzfarm."""
+def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> _Case:
+    """Return the case that runs the user's function or harness without fuzzfarm."""
     (item,) = select([crash.example.selection.partition("==")[0]], registry)
-    check = dataclasses.replace(cast("Fuzz", item.check), check=f"{_HARNESS}:call_harness")
+    check = cast("Fuzz", item.check)
+    if item.found.name == "pyfunction":
+        call = call_of(crash, registry, home or open_home(default_root()))
+        return _Case(crash, pattern, item.found, check, item.subject, call=call)
+    check = dataclasses.replace(check, check=f"{_HARNESS}:call_harness")
     subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
     return _Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
 
@@ -233,7 +255,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
 
 def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
     """Yield the imports of the check and the adapter, if their code is not copied."""
-    for reference in (case.check.check, case.subject.adapter):
+    for reference in case.references:
         module, name = _start(reference)
         if not closure.embeds(module):
             yield Import(module, name, name)
@@ -242,14 +264,19 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
 def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
     references = case.references
-    check, adapter = (reference.partition(":")[2] for reference in references[:2])
+    check, adapter = (it.partition(":")[2] for it in (case.check.check, case.subject.adapter))
+    check = "lambda _: subject()" if case.call else check
     if case.detector:
         check = f"detecting({check}, {(case.detector,)!r}, {case.roots!r})"
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
     if case.harness:
         made = f"{adapter}({case.harness!r}, __file__)"
+    calls = isolated.Calls((), made, check, behind=case.is_row)
+    if case.call:
+        statement = f"{check}(DATA)" if case.detector else "subject()"
+        calls = isolated.Calls((), "prepare()", check, statement=statement)
     if flat:
-        return isolated.Calls((), made, check, behind=case.is_row)
+        return calls
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
     imports = layout.import_lines(wanted).split("\n")
     if metered:
@@ -259,7 +286,7 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
             "",
             f"{_METER}.every = 1  # measure every execution",
         ]
-    return isolated.Calls(tuple(imports), made, check, behind=case.is_row)
+    return dataclasses.replace(calls, imports=tuple(imports))
 
 
 def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
@@ -275,9 +302,13 @@ def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str
             inside = textwrap.indent("\n".join([*calls.imports, "", call]), "    ")
             call = f"with embedded():\n{inside}"
         test, rest = call, []
-    body = textwrap.indent("\n".join([*first, test]), "    ")
+    prepare = [case.call.deferred()] if case.call else []
+    return [*prepare, _function(case, "\n".join([*first, test])), *rest]
+
+
+def _function(case: _Case, body: str) -> str:
     head = f'def {case.test}() -> None:\n    """{_title(case.crash)}"""'
-    return [f"{head}\n{body}", *rest]
+    return f"{head}\n{textwrap.indent(body, '    ')}"
 
 
 def _title(crash: Crash) -> str:
@@ -293,7 +324,7 @@ def _docstring(case: _Case, closure: Closure) -> str:
     values = notes.split(crash.example.failure.text)[0] if case.harness else []
     paragraphs = [
         crash.title,
-        f"{crash.id}, found by fuzzing: {subject.summary if case.harness else origin}.",
+        f"{crash.id}, found by fuzzing: {subject.summary if subject.described else origin}.",
         *values[: finding.MAX_LINES],
         " ".join(_history(crash)),
         _promise(case, closure),

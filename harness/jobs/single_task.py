@@ -1,0 +1,59 @@
+"""Runs a child process that loads a job, does one task with some inputs, and exits."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import subprocess
+from collections.abc import Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol import answers
+
+_PACKAGE: Final = "fuzzfarm.harness.workers"
+
+
+def run(
+    job: Job,
+    task: Sequence[str],
+    inputs: Sequence[pathlib.Path],
+    scratch: pathlib.Path,
+    limit_s: float,
+) -> dict[str, Any] | None:
+    """Return the child's answer, or None if the code under test ended it or exceeded `limit_s`.
+
+    `task` is the name of a module in `workers`, followed by its further arguments. Raise FarmError
+    if the job cannot run.
+    """
+    paths = tuple(str(path.absolute()) for path in inputs)
+    spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=paths)
+    spec.write(scratch / "spec.json")
+    command = [str(job.environment.python), "-P", "-m", _PACKAGE, f"{_PACKAGE}.{task[0]}"]
+    # A sandboxed child creates its own scratch folder, and test paths are relative to the working
+    # directory. Both kinds of child therefore stay in the working directory.
+    stays = spec.sandbox or spec.tests_project
+    try:
+        ended = subprocess.run(
+            [*command, str(scratch / "spec.json"), *task[1:]],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env=variables(command[0]),
+            cwd=None if stays else scratch,
+            timeout=limit_s,
+            process_group=0,
+            check=False,
+        )
+    except subprocess.TimeoutExpired:  # a CPU timer cannot stop a sleeping input
+        return None
+    if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:
+        return None
+    answer = answers.read(scratch)
+    text = ended.stderr.decode(errors="replace").strip()
+    if answer is None and (ended.returncode < 0 or "Traceback" in text):  # and not `os._exit`
+        raise RuntimeError(
+            f"{job.name}: the process of {task[0]} ended unexpectedly: {text[-2000:]}"
+        )
+    return answer

@@ -1,0 +1,39 @@
+"""Writes the call that a stored input of a function encodes as plain Python, without making it.
+
+The argument is a specification file with the path of one input. Only a process that has imported
+the function can do this, because the arguments depend on its signature.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import sys
+
+from fuzzfarm.harness.protocol import answers, last_input
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.targets.pyfunction.exporting import script_of
+from fuzzfarm.targets.support.errors import FarmError
+
+
+def main(arguments: list[str]) -> int:
+    """Answer with the fields of the script, or with the reason why there is none."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    folder, data = pathlib.Path(spec.folder), pathlib.Path(spec.inputs[0]).read_bytes()
+    confinement.begin_loading(spec)
+    try:
+        loaded = load_job(spec, instrumented=False)
+        confinement.begin_executing(spec, folder)
+        last_input.write(last_input.create(folder, len(data)), data)
+        answers.write(folder, dataclasses.asdict(script_of(loaded.run, data, loaded.adapter)))
+    except FarmError as error:
+        answers.write(folder, error)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

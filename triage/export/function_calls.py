@@ -1,0 +1,76 @@
+"""Turns the crash of a named function into the plain Python statements of a test."""
+
+from __future__ import annotations
+
+import pathlib
+import textwrap
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases, single_task
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.user_code import portable
+from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.kinds import Described
+
+LIMIT_S: Final = 120.0
+"""The time limit for importing the function, in wall-clock seconds."""
+_SEARCH: Final = """\
+import pathlib
+import sys
+
+# The code under test is not installed, so it is imported from the project around this file.
+folders = (*pathlib.Path(__file__).resolve().parents, pathlib.Path.cwd())
+root = next((it for it in folders if (it / {marker!r}).exists()), folders[-1])
+sys.path[:0] = [str(root / name) for name in {names!r}]"""
+
+
+class Call(NamedTuple):
+    """The source code of a call, a round trip or a comparison."""
+
+    top: tuple[str, ...]
+    """The imports and definitions that `body` needs."""
+    body: str
+
+    def deferred(self) -> str:
+        """Return the function `prepare`, which does the imports and returns the call.
+
+        Its own scope keeps the user's names apart from those of the test's machinery.
+        """
+        call = f"def call():\n{_indented([self.body])}"
+        inside = _indented([*self.top, call, "return call"])
+        return (
+            f'def prepare():\n    """Import the code under test, and return the call."""\n{inside}'
+        )
+
+
+def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
+    """Return the source code for a crash. Raise FarmError if its function cannot be loaded."""
+    problem = f"{crash.id} cannot be exported as a test"
+    if input_sequences.split(crash.data)[1:]:
+        raise FarmError(f"{problem}, because it needs earlier calls: use `triage keep {crash.id}`")
+    job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
+    with temporary_folder("fuzzfarm-export-") as scratch:
+        (scratch / "call").write_bytes(crash.data)
+        script = single_task.run(job, ["script_writer"], [scratch / "call"], scratch, LIMIT_S)
+    if script is None:
+        raise FarmError(f"{problem}, because loading its function hangs or crashes: fix that first")
+    top = (_search(job.selected.subject.described), "\n".join(script["imports"]), script["helpers"])
+    return Call(tuple(filter(None, top)), "\n".join(script["body"]))
+
+
+def _search(described: Described | None) -> str:
+    """Return the statements that make code importable which is not installed."""
+    if described is None or not described.folders:
+        return ""
+    marker = described.settings["file"] or next(iter(described.files), described.folders[0])
+    names = [portable(pathlib.Path(folder)) for folder in described.folders]
+    return _SEARCH.format(marker=portable(pathlib.Path(marker)), names=names)
+
+
+def _indented(parts: Iterable[str]) -> str:
+    return textwrap.indent("\n\n".join(parts).replace("\n\n\n", "\n\n"), "    ")
