@@ -13,9 +13,11 @@ from collections.abc import Iterator
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support.user_code import corpus_name
 
 FOLDER = "regressions"
 _ID = re.compile(r"crash-[0-9a-f]{12}")
@@ -27,8 +29,9 @@ def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
     """
     found = selected.found
     seen: set[str] = set()
-    for root in dict.fromkeys((found.corpus, rulings.place(found))):
-        folder = root / FOLDER / _folder_of(selected)
+    roots = dict.fromkeys((found.corpus, rulings.place(found)))
+    names = dict.fromkeys((_folder_of(selected), _folder_of(selected) + _oracles_of(selected)))
+    for folder in (root / FOLDER / name for root in roots for name in names):
         for path in sorted(folder.glob("crash-*")):
             if _ID.fullmatch(path.name) and path.is_file() and path.name not in seen:
                 seen.add(path.name)
@@ -42,12 +45,22 @@ def folder_for(crash: Crash, registry: Registry) -> str:
     """
     selection = crash.example.selection
     if registry.found[crash.target].runs_named_code:
-        return _folder_of(select([selection.partition("==")[0]], registry)[0])
+        (selected,) = select([selection.partition("==")[0]], registry)
+        return _folder_of(selected) + (_oracles_of(selected) if crash.kind == "oracle" else "")
     return parse(selection).check or crash.checks[0]
 
 
 def _folder_of(selected: Selected) -> str:
     return selected.check_name if selected.subject.described is None else selected.corpus
+
+
+def _oracles_of(selected: Selected) -> str:
+    """Return a suffix for a function's oracles. Without them, their findings would seem fixed."""
+    options = named_in(selected.name)[1]
+    partners = " ".join(
+        f"{key} {it}" for key in ("inverse", "same-as") for it in options.get(key, ())
+    )
+    return f"-{corpus_name(partners, partners)}" if partners else ""
 
 
 def keep(found: Found, check: str, crash: str, data: bytes) -> pathlib.Path:

@@ -197,7 +197,7 @@ def _results(
     access = Access(request.api, token, timeout_s, request.pace)
     tracker = Tracker(access, request.repo, patience)
 
-    details = _details_of(registry, known[0])
+    details = _details_of(registry, home)
 
     def filing() -> tuple[Filing, list[Candidate]]:
         name, private = tracker.open()

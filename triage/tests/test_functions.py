@@ -43,6 +43,11 @@ def test_a_round_trip_keeps_its_oracle_in_all_commands(tmp_path: pathlib.Path) -
         "  lamp:read --inverse lamp:write  " in farm.triage("list", "--target", "lamp:read").stdout
     )
     assert farm.fuzz("replay", crash, "lamp:read").code == 1
+    assert farm.triage("accept", crash, "--reason", "known").code == 0
+    short = ("--executions", "10", "--jobs", "1")
+    assert crash in farm.fuzz("run", "lamp:read", "--inverse", "lamp:write", *short).stdout
+    plain = farm.fuzz("run", "lamp:read", *short)
+    assert crash not in plain.stdout + plain.stderr
     test = exported_test(farm, crash)
     assert "AssertionError" in test()
     write(farm.project, {"src/lamp.py": code.format("value")})
@@ -76,7 +81,10 @@ def test_a_function_is_bisected_verified_and_kept(tmp_path: pathlib.Path) -> Non
 )
 def test_other_findings_are_exported(tmp_path: pathlib.Path, code: str, error: str) -> None:
     farm = project_with(tmp_path, code)
-    farm.hunt("run", "lamp:read", "--jobs", "1", "--seconds", "60", crashes=1)
+    if error == "Hang":
+        imported(farm)
+    else:
+        farm.hunt("run", "lamp:read", "--jobs", "1", "--seconds", "60", crashes=1)
     test = exported_test(farm, only_crash(farm))
     assert error in test()
     write(farm.project, {"src/lamp.py": "def read(*_, **__):\n    return 0\n"})
