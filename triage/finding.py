@@ -108,7 +108,8 @@ def _observed(failure: Failure) -> Iterator[str]:
 
 
 def _location(entry: Entry, root: pathlib.Path) -> Iterator[str]:
-    if frame := entry.where:
+    # A line in the oracles of named functions is the same for every finding.
+    if (frame := entry.where) and not frame.module.startswith("fuzzfarm.targets.pyfunction."):
         line = f":{frame.line}" if frame.line > 0 else ""
         yield f"where: {path_of(frame, root)}{line} in {frame.function}"
         if source := frame.source or frame.statement:

@@ -12,6 +12,7 @@ import click
 from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.home import default_root, find_home, home_option
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.similarity import likenesses
@@ -42,7 +43,7 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
     """
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)
-    named = {named_in(one)[0] for one in selections_of(target)} - {""}
+    named = _named_by(target)
     chosen = sorted(
         (
             crash
@@ -73,6 +74,14 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()
+
+
+def _named_by(text: str) -> set[str]:
+    """Return the harnesses and functions that a path or a name stands for."""
+    try:
+        return {named_in(one)[0] for one in selections_of(text)}
+    except FarmError:  # a function that was removed still has crashes, which match as a glob
+        return set()
 
 
 def _matches(crash: Crash, glob: str, named: set[str]) -> bool:

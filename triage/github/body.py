@@ -12,7 +12,7 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.triage import finding, plain_atheris
 from fuzzfarm.triage.crash_entry import Entry
@@ -187,7 +187,7 @@ def _facts(crash: Crash) -> str:
         ("package", code(crash.package) if crash.package else ""),
         ("failed in", _listed(crash.versions)),
         ("kind", code(crash.kind)),
-        ("subjects", _listed(crash.subjects)),
+        ("subjects", _listed(tuple(_subject(crash, name) for name in crash.subjects))),
         ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
         ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
@@ -199,6 +199,11 @@ def _facts(crash: Crash) -> str:
         ends = (found.last_good, found.first_bad, found.last_bad, found.first_fixed)
         lines.append(f"- bisected over {code(_cut(name))}: {_span(*(end or '' for end in ends))}")
     return "\n".join(lines)
+
+
+def _subject(crash: Crash, name: str) -> str:
+    selection = f"{crash.target}:*@{name}"
+    return short_form(selection) if named_in(selection)[0] else name
 
 
 def _reliability(crash: Crash) -> str:
