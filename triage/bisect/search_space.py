@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.project_folders import up_to_root
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
@@ -154,6 +155,8 @@ def of_checkout(
     good, bad, pre = given
     if pre:
         raise FarmError("--pre applies only to released versions: omit it with --git")
+    if selected.subject.described is not None and git.is_dir():
+        git = pathlib.Path(up_to_root(str(git.resolve()))[-1])  # `.` may be the harness's folder
     checkout = Revisions(git)
     checkouts.require_tested_code(selected)
     start = None if bad is None else checkout.commit(bad)
