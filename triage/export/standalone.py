@@ -23,23 +23,29 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery import descriptions
+from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Found, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import injection, input_sequences
+from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
+from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
 _DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
+_HARNESS = "fuzzfarm.targets.pyharness.standalone"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
@@ -55,6 +61,15 @@ class _Case:
     found: Found
     check: Fuzz | Wire
     subject: Subject
+    harness: str = ""
+    """The path of the user's atheris harness, if that is the subject."""
+    call: Call | None = None
+    """The code that replaces the check and the adapter, if the subject is a named function."""
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
+        return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
 
     @property
     def test(self) -> str:
@@ -66,9 +81,16 @@ class _Case:
         return injection.detector_of(self.crash.example.failure.about)
 
     @property
+    def roots(self) -> tuple[str, ...]:
+        """The folders that the path detector allows, as the user's project names them."""
+        given = named_in(self.crash.example.selection)[1].get("root")
+        return tuple(given or self.check.roots)
+
+    @property
     def references(self) -> tuple[str, ...]:
         """The functions that the test calls."""
-        return (self.check.check, self.subject.adapter, *[_DETECTING] * bool(self.detector))
+        usual = () if self.call else (self.check.check, self.subject.adapter)
+        return (*usual, *[_DETECTING] * bool(self.detector))
 
     @property
     def is_row(self) -> bool:
@@ -76,11 +98,14 @@ class _Case:
         return len(input_sequences.split(self.crash.data)) > 1
 
 
-def pytest_file(crash: Crash, registry: Registry, library: Library | None = None) -> str:
+def pytest_file(
+    crash: Crash, registry: Registry, library: Library | None = None, home: Home | None = None
+) -> str:
     """Return the source of a test file for `crash`, whose target is in `registry`.
 
-    Calls with the same `library` share the analysis of common code. Raise FarmError if the target,
-    check or subject does not exist, or if their code cannot be copied into one file.
+    Calls with the same `library` share the analysis of common code. `home` has the environments of
+    pinned versions. Raise FarmError if the target, check or subject does not exist, or if their
+    code cannot be copied into one file.
     """
     if described := os.environ.get(DESCRIPTIONS):
         return descriptions.recorded_test(pathlib.Path(described), crash.id)
@@ -90,16 +115,26 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
             f"{crash.id}`, "
             "so that every run checks it"
         )
-    case = _case(crash, registry)
+    case = _case(crash, registry, home)
     wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
+    if case.call and not case.is_isolated:
+        parts = [_docstring(case, closure), *case.call.top, _function(case, case.call.body)]
+        _require_python(crash, source := mask(_joined(parts)), source)
+        return printable.python(source)
+    return _with_copied_code(case, closure)
+
+
+def _with_copied_code(case: _Case, closure: Closure) -> str:
+    """Return a test file that includes the code of the closure."""
+    crash = case.crash
     *before, last = input_sequences.split(crash.data)
-    constants = {"DATA": of_bytes(last)}
+    constants = {} if case.call and not case.detector else {"DATA": of_bytes(last)}
     if before:
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
-    modules = ["base64", "zlib"] if is_packed(constants["DATA"]) else []
+    modules = ["base64", "zlib"] if any(map(is_packed, constants.values())) else []
     modules += ["contextlib"] if before else []
-    if isolated.is_wanted(crash):
+    if case.is_isolated:
         modules += isolated.modules(crash.kind)
     awaits = _may_be_asynchronous(case, closure)
     modules += isolated.AWAITED_MODULES if awaits else []
@@ -124,7 +159,7 @@ def pytest_file(crash: Crash, registry: Registry, library: Library | None = None
         *(isolated.AWAITED if awaits else ()),
         *_test(case, dataclasses.replace(calls, awaits=awaits), others),
     ]
-    last_part = ['if __name__ == "__main__":\n    main()'] if isolated.is_wanted(crash) else []
+    last_part = ['if __name__ == "__main__":\n    main()'] if case.is_isolated else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
     if (shown := mask(source)) != source:  # the copied code contains a secret
@@ -137,7 +172,7 @@ def file_name(crash: Crash) -> str:
     return f"test_{crash.id.replace('-', '_')}.py"
 
 
-def _case(crash: Crash, registry: Registry) -> _Case:
+def _case(crash: Crash, registry: Registry, home: Home | None) -> _Case:
     if crash.example.has_secret:
         raise FarmError(
             f"{crash.id} cannot be exported as a test, because its input contains a secret: "
@@ -164,12 +199,26 @@ def _case(crash: Crash, registry: Registry) -> _Case:
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
         )
+    if found.runs_named_code:
+        return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
             f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
             f"replay it with 'fuzz replay {crash.id}'"
         )
     return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
+
+
+def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> _Case:
+    """Return the case that runs the user's function or harness without fuzzfarm."""
+    (item,) = select([crash.example.selection.partition("==")[0]], registry)
+    check = cast("Fuzz", item.check)
+    if item.found.name == "pyfunction":
+        call = call_of(crash, registry, home or open_home(default_root()))
+        return _Case(crash, pattern, item.found, check, item.subject, call=call)
+    check = dataclasses.replace(check, check=f"{_HARNESS}:call_harness")
+    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
+    return _Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
 
 
 def _roots(case: _Case) -> tuple[str, ...]:
@@ -206,7 +255,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
 
 def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
     """Yield the imports of the check and the adapter, if their code is not copied."""
-    for reference in (case.check.check, case.subject.adapter):
+    for reference in case.references:
         module, name = _start(reference)
         if not closure.embeds(module):
             yield Import(module, name, name)
@@ -215,12 +264,19 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
 def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
     references = case.references
-    check, adapter = (reference.partition(":")[2] for reference in references[:2])
+    check, adapter = (it.partition(":")[2] for it in (case.check.check, case.subject.adapter))
+    check = "lambda _: subject()" if case.call else check
     if case.detector:
-        check = f"detecting({check}, {(case.detector,)!r}, {case.check.roots!r})"
+        check = f"detecting({check}, {(case.detector,)!r}, {case.roots!r})"
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
+    if case.harness:
+        made = f"{adapter}({case.harness!r}, __file__)"
+    calls = isolated.Calls((), made, check, behind=case.is_row)
+    if case.call:
+        statement = f"{check}(DATA)" if case.detector else "subject()"
+        calls = isolated.Calls((), "prepare()", check, statement=statement)
     if flat:
-        return isolated.Calls((), made, check, behind=case.is_row)
+        return calls
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
     imports = layout.import_lines(wanted).split("\n")
     if metered:
@@ -230,13 +286,13 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
             "",
             f"{_METER}.every = 1  # measure every execution",
         ]
-    return isolated.Calls(tuple(imports), made, check, behind=case.is_row)
+    return dataclasses.replace(calls, imports=tuple(imports))
 
 
 def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
     """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
-    if isolated.is_wanted(case.crash):
+    if case.is_isolated:
         test, *rest = isolated.source(case.crash.kind, case.check, calls)
     else:
         subject = calls.call(calls.subject)
@@ -246,9 +302,13 @@ def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str
             inside = textwrap.indent("\n".join([*calls.imports, "", call]), "    ")
             call = f"with embedded():\n{inside}"
         test, rest = call, []
-    body = textwrap.indent("\n".join([*first, test]), "    ")
+    prepare = [case.call.deferred()] if case.call else []
+    return [*prepare, _function(case, "\n".join([*first, test])), *rest]
+
+
+def _function(case: _Case, body: str) -> str:
     head = f'def {case.test}() -> None:\n    """{_title(case.crash)}"""'
-    return [f"{head}\n{body}", *rest]
+    return f"{head}\n{textwrap.indent(body, '    ')}"
 
 
 def _title(crash: Crash) -> str:
@@ -257,10 +317,15 @@ def _title(crash: Crash) -> str:
 
 def _docstring(case: _Case, closure: Closure) -> str:
     crash, subject = case.crash, case.subject
+    origin = (
+        f"target {case.found.name}, check {case.pattern.check} ({case.check.summary}), subject "
+        f"{case.pattern.subject} ({subject.summary})"
+    )
+    values = notes.split(crash.example.failure.text)[0] if case.harness else []
     paragraphs = [
         crash.title,
-        f"{crash.id}, found by fuzzing: target {case.found.name}, check {case.pattern.check} "
-        f"({case.check.summary}), subject {case.pattern.subject} ({subject.summary}).",
+        f"{crash.id}, found by fuzzing: {subject.summary if subject.described else origin}.",
+        *values[: finding.MAX_LINES],
         " ".join(_history(crash)),
         _promise(case, closure),
         f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
@@ -302,7 +367,7 @@ def _promise(case: _Case, closure: Closure) -> str:
 def _needed(case: _Case, closure: Closure) -> list[str]:
     """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
-    needed = ["pytest", *_others(case, closure).values()]
+    needed = ["pytest", *(["atheris"] if case.harness else _others(case, closure).values())]
     if subject.package is not None:
         needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
     return needed
@@ -315,6 +380,8 @@ def _others(case: _Case, closure: Closure) -> dict[str, str]:
     environment contained only the subject's requirements.
     """
     subject, with_ = case.subject, case.crash.example.requirements
+    if case.harness:  # without atheris, its test must fail and not be skipped
+        return {}
     if subject.package is not None and (
         with_ or _version(subject.package, tuple(sys.path)) != case.pattern.version
     ):

@@ -12,7 +12,9 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.triage import finding
+from fuzzfarm.targets.discovery.own_code import named_in, short_form
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.triage import finding, plain_atheris
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
@@ -76,7 +78,7 @@ def issue(crash: Crash, extras: Told) -> str:
 
 def report(crash: Crash, extras: Told) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
-    example = crash.example
+    selection = short_form(crash.example.selection)
     return [
         _what_failed(crash, extras),
         _facts(crash),
@@ -84,7 +86,7 @@ def report(crash: Crash, extras: Told) -> list[str]:
         *_input(crash),
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
-        f"Found by fuzzfarm as {code(crash.id)} with {code(example.selection[:MAX_FACT])}. "
+        f"Found by fuzzfarm as {code(crash.id)} with {code(selection[:MAX_FACT])}. "
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
         *_test(extras),
@@ -185,7 +187,7 @@ def _facts(crash: Crash) -> str:
         ("package", code(crash.package) if crash.package else ""),
         ("failed in", _listed(crash.versions)),
         ("kind", code(crash.kind)),
-        ("subjects", _listed(crash.subjects)),
+        ("subjects", _listed(tuple(_subject(crash, name) for name in crash.subjects))),
         ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
         ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
@@ -197,6 +199,11 @@ def _facts(crash: Crash) -> str:
         ends = (found.last_good, found.first_bad, found.last_bad, found.first_fixed)
         lines.append(f"- bisected over {code(_cut(name))}: {_span(*(end or '' for end in ends))}")
     return "\n".join(lines)
+
+
+def _subject(crash: Crash, name: str) -> str:
+    selection = f"{crash.target}:*@{name}"
+    return short_form(selection) if named_in(selection)[0] else name
 
 
 def _reliability(crash: Crash) -> str:
@@ -215,6 +222,8 @@ def _replay(crash: Crash) -> str:
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
+        if command := plain_atheris.command(crash, pathlib.Path("input"), project_root()):
+            lines += ["# or, without fuzzfarm:", command]
     return "\n".join(lines)
 
 
