@@ -64,9 +64,9 @@ def probed(callee: Callee, plan: Plan, *, may_take_file_name: bool) -> Plan:
     if len(best.mistakes) == len(SAMPLES) and _is_guess(plan):
         error = best.mistakes[0]
         raise FarmError(
-            f"every call of {callee.name.qualname} fails, for text, bytes and files alike ({type(error).__name__}: "
-            f"{one_line(error)}): add type hints to its parameters, or fuzz a small function "
-            "that calls it"
+            f"every call of {callee.name.qualname} fails, for text, bytes and files alike "
+            f"({type(error).__name__}: {one_line(error)}): add type hints to its parameters, or "
+            "fuzz a small function that calls it"
         )
     equals = [trial.plan for trial in trials if trial.rank == best.rank]
     if plan.forms:

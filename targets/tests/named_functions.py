@@ -163,7 +163,7 @@ def fail(how: str):
     try:
         return _FAILURES[how]()
     except ZeroDivisionError as error:
-        raise error  # noqa: TRY201 - the test needs this form
+        raise error
 
 
 _FAILURES = {
