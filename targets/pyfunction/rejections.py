@@ -49,8 +49,10 @@ class Rejections:
         self, callee: Callee, own: Sequence[str], allow: Sequence[str], only_allow: Sequence[str]
     ) -> None:
         """Raise FarmError if a name in `allow` or `only_allow` is not an exception class."""
-        home = str(getattr(callee.function, "__module__", None) or "").partition(".")[0]
-        packages = {*own, *filter(None, [home])} - {"builtins", "functools"}
+        home = str(getattr(callee.function, "__module__", None) or "builtins")
+        is_inside = f"{home}.".startswith(tuple(f"{name}." for name in own))
+        packages = {*own, *([] if is_inside else [home.partition(".")[0]])}
+        packages -= {"builtins", "functools"}
         self.packages = tuple(sorted(packages | {f"_{name}" for name in packages}))
         """The modules whose code counts as the package's, including their C accelerators."""
         self._prefixes = tuple(f"{name}." for name in self.packages)
