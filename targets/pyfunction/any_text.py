@@ -73,19 +73,30 @@ def with_other_number(draw: Draw, data: bytes) -> bytes:
 
 def with_other_word(draw: Draw, data: bytes) -> bytes:
     """Replace one word in the input with a name from the package. A table lookup gives no hint."""
-    found, names = list(_WORD.finditer(data, 0, 1024)), _names(vocabulary.words())
-    if not names:
+    found, families = list(_WORD.finditer(data, 0, 1024)), _families(vocabulary.words())
+    if not families:
         return data
+    name = draw.choice(draw.choice(families))
     if not found:
-        return data + draw.choice(names)
-    old = draw.choice(found)
-    return data[: old.start()] + draw.choice(names) + data[old.end() :]
+        return data + name
+    # Punctuation before a word often marks it as a name, such as a tag or a directive.
+    marked = [it for it in found if data[: it.start()][-1:].strip()]
+    old = draw.choice(marked if marked and draw.chance(0.5) else found)
+    return data[: old.start()] + name + data[old.end() :]
 
 
 @functools.lru_cache(maxsize=1)
-def _names(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
-    """Return the last word of each constant, which is what distinguishes the keys of a table."""
-    return tuple(sorted({name for word in words for name in _WORD.findall(word)[-1:]}))
+def _families(words: tuple[bytes, ...]) -> tuple[tuple[bytes, ...], ...]:
+    """Return the last words of all constants, and those of each group with a common prefix.
+
+    Such a group is usually the keys of one table.
+    """
+    groups: dict[bytes, set[bytes]] = {}
+    for word in words:
+        for last in list(_WORD.finditer(word))[-1:]:
+            groups.setdefault(word[: last.start()], set()).add(last[0])
+    families = [set().union(*groups.values()), *(it for it in groups.values() if len(it) > 2)]
+    return tuple(tuple(sorted(family)) for family in families if family)
 
 
 @functools.lru_cache(maxsize=1)

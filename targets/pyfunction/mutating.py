@@ -25,7 +25,7 @@ WORDS: Final = 0.15
 MATCHES: Final = 0.2
 """The fraction of mutations without a format that use text which matches one of the patterns."""
 LONG_BYTES: Final = 200
-LONG: Final = 0.25
+LONG: Final = 0.4
 """The fraction of long results that are kept. They take most of the time, but find deep nesting."""
 OF_FORMAT: Final = 0.8
 """The fraction of the remaining mutations that use the grammar of `--format`."""
