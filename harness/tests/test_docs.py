@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.commands import libfuzzer_flags
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.runs import events
@@ -81,6 +82,8 @@ def objection(command: Quoted) -> str | None:
         if inner is None:
             return f"{context.command_path} has no command {rest[0]}"
         found, context = inner, click.Context(inner, info_name=rest.pop(0), parent=context)
+    if isinstance(found, libfuzzer_flags.Command):
+        rest = libfuzzer_flags.translated(rest, (), print)
     try:
         values, left, _ = found.make_parser(context).parse_args(args=list(rest))
     except click.UsageError as error:
