@@ -17,85 +17,32 @@ import shlex
 import sys
 import textwrap
 from collections.abc import Iterable, Iterator, Mapping
-from typing import cast
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
-from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery import descriptions
-from fuzzfarm.targets.discovery.own_code import named_in
-from fuzzfarm.targets.discovery.patterns import Pattern, parse
-from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Found, Registry
+from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
-from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import injection, input_sequences, notes
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.targets.toolkit.kinds import Subject
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable
+from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
-from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
-_DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
-_HARNESS = "fuzzfarm.targets.pyharness.standalone"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
 """The modules that the importer in `embedded.py.txt` needs."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class _Case:
-    """A crash, with the definitions of the check and the subject that it failed on."""
-
-    crash: Crash
-    pattern: Pattern
-    found: Found
-    check: Fuzz | Wire
-    subject: Subject
-    harness: str = ""
-    """The path of the user's atheris harness, if that is the subject."""
-    call: Call | None = None
-    """The code that replaces the check and the adapter, if the subject is a named function."""
-
-    @property
-    def is_isolated(self) -> bool:
-        """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
-        return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
-
-    @property
-    def test(self) -> str:
-        return f"test_{self.crash.id.replace('-', '_')}"
-
-    @property
-    def detector(self) -> str:
-        """The injection detector that reported the crash, which the test needs too, or ""."""
-        return injection.detector_of(self.crash.example.failure.about)
-
-    @property
-    def roots(self) -> tuple[str, ...]:
-        """The folders that the path detector allows, as the user's project names them."""
-        given = named_in(self.crash.example.selection)[1].get("root")
-        return tuple(given or self.check.roots)
-
-    @property
-    def references(self) -> tuple[str, ...]:
-        """The functions that the test calls."""
-        usual = () if self.call else (self.check.check, self.subject.adapter)
-        return (*usual, *[_DETECTING] * bool(self.detector))
-
-    @property
-    def is_row(self) -> bool:
-        """Whether the crash occurs only after earlier inputs in the same process."""
-        return len(input_sequences.split(self.crash.data)) > 1
 
 
 def pytest_file(
@@ -115,7 +62,7 @@ def pytest_file(
             f"{crash.id}`, "
             "so that every run checks it"
         )
-    case = _case(crash, registry, home)
+    case = case_of(crash, registry, home)
     wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:
@@ -125,7 +72,7 @@ def pytest_file(
     return _with_copied_code(case, closure)
 
 
-def _with_copied_code(case: _Case, closure: Closure) -> str:
+def _with_copied_code(case: Case, closure: Closure) -> str:
     """Return a test file that includes the code of the closure."""
     crash = case.crash
     *before, last = input_sequences.split(crash.data)
@@ -172,56 +119,7 @@ def file_name(crash: Crash) -> str:
     return f"test_{crash.id.replace('-', '_')}.py"
 
 
-def _case(crash: Crash, registry: Registry, home: Home | None) -> _Case:
-    if crash.example.has_secret:
-        raise FarmError(
-            f"{crash.id} cannot be exported as a test, because its input contains a secret: "
-            "replay it with "
-            f"'fuzz replay {crash.id}'"
-        )
-    pattern = parse(crash.example.selection)
-    found = registry.found.get(pattern.target)
-    if found is None:
-        broken = [item.error for item in registry.broken if item.name == pattern.target]
-        raise FarmError(
-            f"{crash.id} cannot be exported as a test: "
-            + (str(broken[0]) if broken else f"target {pattern.target!r} was not found")
-        )
-    if pattern.fault:
-        raise FarmError(
-            f"{crash.id} is caused by the injected bug {pattern.fault}, which exists only in "
-            f"fuzzfarm, so it cannot be exported: replay it with 'fuzz replay {crash.id}'"
-        )
-    check = found.target.checks.get(pattern.check or "")
-    subject = found.target.subjects.get(pattern.subject or "")
-    if check is None or subject is None:
-        raise FarmError(
-            f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
-            f"check or subject of {crash.example.selection}"
-        )
-    if found.runs_named_code:
-        return _named_case(crash, pattern, registry, home)
-    if what := engine_of(check).not_exportable:
-        raise FarmError(
-            f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
-            f"replay it with 'fuzz replay {crash.id}'"
-        )
-    return _Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
-
-
-def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> _Case:
-    """Return the case that runs the user's function or harness without fuzzfarm."""
-    (item,) = select([crash.example.selection.partition("==")[0]], registry)
-    check = cast("Fuzz", item.check)
-    if item.found.name == "pyfunction":
-        call = call_of(crash, registry, home or open_home(default_root()))
-        return _Case(crash, pattern, item.found, check, item.subject, call=call)
-    check = dataclasses.replace(check, check=f"{_HARNESS}:call_harness")
-    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
-    return _Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
-
-
-def _roots(case: _Case) -> tuple[str, ...]:
+def _roots(case: Case) -> tuple[str, ...]:
     """Return the packages whose code is copied: fuzzfarm, and the target's top-level package.
 
     If the subject's modules are elsewhere in that package, only the target's own module is copied.
@@ -239,7 +137,7 @@ def _start(reference: str) -> tuple[str, str]:
     return module, path.partition(".")[0]
 
 
-def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
+def _may_be_asynchronous(case: Case, closure: Closure) -> bool:
     """Return whether the check or the adapter may return an awaitable. Neither is imported here."""
     if case.found.built_in:
         return False
@@ -253,7 +151,7 @@ def _may_be_asynchronous(case: _Case, closure: Closure) -> bool:
     return any(_ASYNC.search(piece.text) for piece in pieces)
 
 
-def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
+def _entries(case: Case, closure: Closure) -> Iterator[Import]:
     """Yield the imports of the check and the adapter, if their code is not copied."""
     for reference in case.references:
         module, name = _start(reference)
@@ -261,7 +159,7 @@ def _entries(case: _Case, closure: Closure) -> Iterator[Import]:
             yield Import(module, name, name)
 
 
-def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
+def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
     references = case.references
     check, adapter = (it.partition(":")[2] for it in (case.check.check, case.subject.adapter))
@@ -289,7 +187,7 @@ def _calls(case: _Case, *, flat: bool, metered: bool) -> isolated.Calls:
     return dataclasses.replace(calls, imports=tuple(imports))
 
 
-def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
+def _test(case: Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
     """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
     if case.is_isolated:
@@ -306,7 +204,7 @@ def _test(case: _Case, calls: isolated.Calls, others: Iterable[str]) -> list[str
     return [*prepare, _function(case, "\n".join([*first, test])), *rest]
 
 
-def _function(case: _Case, body: str) -> str:
+def _function(case: Case, body: str) -> str:
     head = f'def {case.test}() -> None:\n    """{_title(case.crash)}"""'
     return f"{head}\n{textwrap.indent(body, '    ')}"
 
@@ -315,7 +213,7 @@ def _title(crash: Crash) -> str:
     return in_docstring(textwrap.shorten(crash.title, 84, placeholder=" …"))
 
 
-def _docstring(case: _Case, closure: Closure) -> str:
+def _docstring(case: Case, closure: Closure) -> str:
     crash, subject = case.crash, case.subject
     origin = (
         f"target {case.found.name}, check {case.pattern.check} ({case.check.summary}), subject "
@@ -356,7 +254,7 @@ def _history(crash: Crash) -> Iterator[str]:
         yield f"It failed in {crash.reproduced} replays."
 
 
-def _promise(case: _Case, closure: Closure) -> str:
+def _promise(case: Case, closure: Closure) -> str:
     promise = isolated.promise(case.crash)
     prefixes = case.subject.instrument if case.subject.package is None else ()
     if any(below(module.name, own) for own in prefixes for module in closure.modules):
@@ -364,7 +262,7 @@ def _promise(case: _Case, closure: Closure) -> str:
     return promise
 
 
-def _needed(case: _Case, closure: Closure) -> list[str]:
+def _needed(case: Case, closure: Closure) -> list[str]:
     """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
     needed = ["pytest", *(["atheris"] if case.harness else _others(case, closure).values())]
@@ -373,7 +271,7 @@ def _needed(case: _Case, closure: Closure) -> list[str]:
     return needed
 
 
-def _others(case: _Case, closure: Closure) -> dict[str, str]:
+def _others(case: Case, closure: Closure) -> dict[str, str]:
     """Return the requirement for each third-party module, other than the subject, that is imported.
 
     The result is empty if the crash occurred in a separate pinned environment, because that

@@ -1,0 +1,119 @@
+"""Looks up the code that the stand-alone test of a crash has to run."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import cast
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.discovery.patterns import Pattern, parse
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import injection, input_sequences
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.triage.export import isolated
+from fuzzfarm.triage.export.function_calls import Call, call_of
+
+_DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
+_HARNESS = "fuzzfarm.targets.pyharness.standalone"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Case:
+    """A crash, with the definitions of the check and the subject that it failed on."""
+
+    crash: Crash
+    pattern: Pattern
+    found: Found
+    check: Fuzz | Wire
+    subject: Subject
+    harness: str = ""
+    """The path of the user's atheris harness, if that is the subject."""
+    call: Call | None = None
+    """The code that replaces the check and the adapter, if the subject is a named function."""
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
+        return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
+
+    @property
+    def test(self) -> str:
+        """The name of the test function."""
+        return f"test_{self.crash.id.replace('-', '_')}"
+
+    @property
+    def detector(self) -> str:
+        """The injection detector that reported the crash, which the test needs too, or ""."""
+        return injection.detector_of(self.crash.example.failure.about)
+
+    @property
+    def roots(self) -> tuple[str, ...]:
+        """The folders that the path detector allows, as the user's project names them."""
+        given = named_in(self.crash.example.selection)[1].get("root")
+        return tuple(given or self.check.roots)
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The functions that the test calls."""
+        usual = () if self.call else (self.check.check, self.subject.adapter)
+        return (*usual, *[_DETECTING] * bool(self.detector))
+
+    @property
+    def is_row(self) -> bool:
+        """Whether the crash occurs only after earlier inputs in the same process."""
+        return len(input_sequences.split(self.crash.data)) > 1
+
+
+def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
+    """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
+    if crash.example.has_secret:
+        raise FarmError(
+            f"{crash.id} cannot be exported as a test, because its input contains a secret: "
+            "replay it with "
+            f"'fuzz replay {crash.id}'"
+        )
+    pattern = parse(crash.example.selection)
+    found = registry.found.get(pattern.target)
+    if found is None:
+        broken = [item.error for item in registry.broken if item.name == pattern.target]
+        raise FarmError(
+            f"{crash.id} cannot be exported as a test: "
+            + (str(broken[0]) if broken else f"target {pattern.target!r} was not found")
+        )
+    if pattern.fault:
+        raise FarmError(
+            f"{crash.id} is caused by the injected bug {pattern.fault}, which exists only in "
+            f"fuzzfarm, so it cannot be exported: replay it with 'fuzz replay {crash.id}'"
+        )
+    check = found.target.checks.get(pattern.check or "")
+    subject = found.target.subjects.get(pattern.subject or "")
+    if check is None or subject is None:
+        raise FarmError(
+            f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
+            f"check or subject of {crash.example.selection}"
+        )
+    if found.runs_named_code:
+        return _named_case(crash, pattern, registry, home)
+    if what := engine_of(check).not_exportable:
+        raise FarmError(
+            f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
+            f"replay it with 'fuzz replay {crash.id}'"
+        )
+    return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
+
+
+def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> Case:
+    """Return the case that runs the user's function or harness without fuzzfarm."""
+    (item,) = select([crash.example.selection.partition("==")[0]], registry)
+    check = cast("Fuzz", item.check)
+    if item.found.name == "pyfunction":
+        call = call_of(crash, registry, home or open_home(default_root()))
+        return Case(crash, pattern, item.found, check, item.subject, call=call)
+    check = dataclasses.replace(check, check=f"{_HARNESS}:call_harness")
+    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
+    return Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
