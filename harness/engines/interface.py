@@ -157,6 +157,12 @@ class Engine:
 
     If it is None, the corpus is not pruned.
     """
+    prepare: Callable[[Selected, pathlib.Path], Selected] | None = None
+    """A function that builds the code under test, given the state directory, before any job starts.
+
+    It returns the selection with the results, such as a binary's path, in the subject's settings.
+    It raises FarmError or MissingError if the build fails.
+    """
     rejects: Callable[[Selected], str] | None = None
     """A function that returns why this engine cannot fuzz another engine's check, or "" if it can.
 

@@ -192,6 +192,7 @@ def make_jobs(
     if engine is not None:
         for item in selected:
             require_usable(engine, item)
+    selected = [_prepared(item, home) for item in selected]
     single = [
         Job(item, _environment(item, home, extra), extra, asked_engine=engine, home=home.root)
         for item in selected
@@ -210,6 +211,11 @@ def make_jobs(
         for lane in range(lanes if job.runs_in_parallel else 1)
     ]
     return jobs, missing
+
+
+def _prepared(item: Selected, home: Home) -> Selected:
+    prepare = engine_of(item.check).prepare
+    return item if prepare is None else prepare(item, home.root)
 
 
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:
