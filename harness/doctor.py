@@ -48,6 +48,7 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         *_machine(),
         *of_home(home),
         *of_sandbox(),
+        *of_toolchains(),
         *of_subjects(registry),
         *(Finding(item.name, "broken", str(item.error)) for item in registry.broken),
     ]
@@ -118,6 +119,68 @@ def of_sandbox() -> list[Finding]:
         Finding("sandbox files", "ok", f"Landlock (ABI {abi}) and Python-level guard"),
         Finding("sandbox network", "ok", network),
     ]
+
+
+def of_toolchains() -> list[Finding]:
+    """Report the tools that build native fuzz targets and symbolize their reports."""
+    symbolizers = ("llvm-symbolizer", *(f"llvm-symbolizer-{it}" for it in range(30, 10, -1)))
+    symbolizer = next(filter(None, map(shutil.which, symbolizers)), None)
+    go = _output("go", "version").removeprefix("go version ")
+    return [
+        _clang(),
+        _tool("symbolizer", symbolizer, "native stack traces need it", "apt install llvm"),
+        _rust(),
+        _tool("go", go, "Go packages need it", "install Go, and add it to PATH"),
+    ]
+
+
+def _tool(what: str, detail: str | None, purpose: str, remedy: str) -> Finding:
+    if detail:
+        return Finding(what, "ok", detail)
+    return Finding(what, "missing", f"not found; {purpose}", remedy)
+
+
+def _clang() -> Finding:
+    version = _output("clang", "--version").partition("\n")[0]
+    # The driver names the libraries that it would link, without checking that they exist.
+    link = _output("clang", "-###", "-fsanitize=fuzzer,address", "-x", "c", os.devnull)
+    libraries = [word.strip('"') for word in link.split() if word.endswith('.a"')]
+    if not all(map(os.path.exists, libraries)):
+        detail = f"{version}, without libFuzzer and the sanitizers"
+        return Finding("clang", "missing", detail, "apt install libclang-rt-dev")
+    purpose = "building C and C++ targets needs it"
+    return _tool("clang", version, purpose, "apt install clang libclang-rt-dev")
+
+
+def _rust() -> Finding:
+    from fuzzfarm.targets.libfuzzer import cargo_toolchain
+
+    if not _output("cargo", "--version"):
+        return _tool("rust", None, "cargo-fuzz folders need cargo", cargo_toolchain.INSTALL)
+    toolchain = cargo_toolchain.examined(_output)
+    sanitizer = "with" if toolchain.has_address_sanitizer else "without"
+    builder = "cargo-fuzz" if cargo_toolchain.has_cargo_fuzz() else "plain cargo"
+    detail = f"rustc {toolchain.release}, {sanitizer} AddressSanitizer; {builder} builds the targets"
+    return _tool("rust", toolchain.release and detail, "cargo needs rustc", cargo_toolchain.INSTALL)
+
+
+def _output(*command: str) -> str:
+    """Return a program's stdout, or else its stderr. Return "" if it is missing or fails."""
+    try:
+        done = subprocess.run(
+            command,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            # A look at the versions must not download the toolchain that a project asks for.
+            env={**os.environ, "GOTOOLCHAIN": "local", "RUSTUP_AUTO_INSTALL": "0"},
+            timeout=IMPORT_TIMEOUT_S,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return ""
+    return (done.stdout or done.stderr).strip()
 
 
 def _succeeds(program: str) -> bool:

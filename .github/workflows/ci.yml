@@ -14,7 +14,7 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 30 # the runner has Go and Rust, and .ci/run installs clang
     permissions:
       contents: read
     strategy:

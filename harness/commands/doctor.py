@@ -17,8 +17,8 @@ from fuzzfarm.harness.commands import help_texts
 def command(context: click.Context, home: pathlib.Path | None, as_json: bool) -> None:
     """Check that this machine has everything a run needs.
 
-    The checks cover Python, atheris, uv, cores, memory, the state directory, the sandbox and the
-    requirements of each subject.
+    The checks cover Python, atheris, uv, cores, memory, the state directory, the sandbox, the
+    toolchains for C, Rust and Go, and the requirements of each subject.
 
     Exits with code 3 if something is missing that the built-in targets need for their default
     subjects. With FUZZ_REQUIRE=all, exits with code 3 if anything is missing.

@@ -12,6 +12,7 @@ from typing import Any, Final
 from fuzzfarm.harness import gate
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.gate import native
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
@@ -59,7 +60,8 @@ class Changed:
 def name_of(selected: Selected) -> str:
     """Return the name to report for a selection: its target, tests, harness or function."""
     if selected.subject.described is not None:
-        return split_options(spelled(selected.subject_name).argument)[0]
+        name, options = split_options(spelled(selected.subject_name).argument)
+        return ":".join((name, *options.get("bin", ()), *options.get("func", ())))
     if engine_of(selected.check).capabilities.tests_project:
         return spelled(selected.subject_name).argument
     return selected.found.name
@@ -73,16 +75,19 @@ def choose(
     groups: dict[str, list[Selected]] = {}
     for one in selected:
         groups.setdefault(name_of(one), []).append(one)
-    if changed.for_all:
-        return [Choice(name, runs=True, why=changed.for_all) for name in groups]
     paths = dict.fromkeys(path for one in selected for path in one.found.sys_path)
     # Harnesses in different folders may each have a helper module of the same name.
     project_for = functools.cache(lambda folders: Project(changes.root, (*folders, *paths)))
     choices = []
     for name, group in groups.items():
         described = group[0].subject.described
-        project = project_for(described.folders if described else ())
-        choices.append(_choice(name, group, changed, project))
+        if engine_of(group[0].check).prepare is not None and not changes.unknown:
+            choices.append(_native_choice(name, group[0], changes))
+        elif changed.for_all:
+            choices.append(Choice(name, runs=True, why=changed.for_all))
+        else:
+            project = project_for(described.folders if described else ())
+            choices.append(_choice(name, group, changed, project))
     return choices
 
 
@@ -128,7 +133,7 @@ def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
 
 def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Project) -> Choice:
     if not changed.count:
-        return Choice(name, runs=False, why="nothing changed")
+        return _unaffected(name, 0)
     own = (*changed.owned.get(group[0].found.name, ()), *_companions(group[0], changed))
     if own:
         return Choice(name, runs=True, why=f"its own data changed: {_listed(own)}")
@@ -146,10 +151,26 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
         if reach.hidden and changed.code:
             why = f"{_listed(changed.code)} changed, and {reach.hidden} may import any module"
             return Choice(name, runs=True, why=why)
-    files = (
-        "the changed file" if changed.count == 1 else f"any of the {changed.count} changed files"
+    return _unaffected(name, changed.count)
+
+
+def _native_choice(name: str, selected: Selected, changes: Changes) -> Choice:
+    root = changes.root.resolve()
+    files = [root / file.relative_to(changes.root) for file in changes.files]
+    reasons = (
+        ("its own data changed: {}", native.own_data(selected, files)),
+        ("it may be built from {}, which changed", native.used(selected, files, root)),
     )
-    return Choice(name, runs=False, why=f"it does not use {files}")
+    for reason, found in reasons:
+        if found:
+            listed = _listed([file.relative_to(root) for file in found])
+            return Choice(name, runs=True, why=reason.format(listed))
+    return _unaffected(name, len(files))
+
+
+def _unaffected(name: str, count: int) -> Choice:
+    files = "the changed file" if count == 1 else f"any of the {count} changed files"
+    return Choice(name, runs=False, why=f"it does not use {files}" if count else "nothing changed")
 
 
 def _companions(selected: Selected, changed: Changed) -> list[pathlib.Path]:

@@ -17,9 +17,9 @@ from fuzzfarm.targets.support.errors import FarmError
 FOLDER: Final = "gate"
 """The name of the gate's state directory inside the real one."""
 _LOCK: Final = ".lock"
-_SHARED: Final = ("corpus", "envs")
-"""The folders shared with the real state directory: the corpus is only read, and envs is a
-cache."""
+_SHARED: Final = ("corpus", "envs", "builds")
+"""The folders shared with the real state directory: the corpus is only read, and the others
+are caches."""
 
 
 @contextlib.contextmanager

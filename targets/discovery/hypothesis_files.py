@@ -39,4 +39,5 @@ def is_test(path: pathlib.Path) -> bool:
 def is_foreign(folder: pathlib.Path) -> bool:
     """Return whether a folder is hidden, or holds build results or the code of other projects."""
     names = ("node_modules", "site-packages", "build", "dist", "__pycache__")
-    return folder.name[0] == "." or folder.name in names or (folder / "pyvenv.cfg").exists()
+    mark = "CACHEDIR.TAG" if folder.name == "target" else "pyvenv.cfg"  # cargo writes the former
+    return folder.name[0] == "." or folder.name in names or (folder / mark).exists()

@@ -23,6 +23,7 @@ FINDERS: Final = (f"{BUILT_IN}.pyharness.naming:harnesses_in",)
 
 One of `own_code.RECOGNIZERS` must accept each path.
 """
+_PROJECT_FILES: Final = (*ROOT_MARKERS, "Cargo.toml", "go.mod", "CMakeLists.txt", "Makefile")
 Warn = Callable[[str], object]
 
 
@@ -116,7 +117,7 @@ def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
     if project is not None and "harnesses" in project[1]:
         yield from (_harness(path, options) for path in _named(*project))
         return
-    if project is None and not any((here / name).exists() for name in ROOT_MARKERS):
+    if project is None and not any((here / name).exists() for name in _PROJECT_FILES):
         return
     for path in harnesses_below(project[0].parent if project else here):
         try:

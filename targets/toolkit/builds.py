@@ -6,8 +6,10 @@ A build is the user's own command, so it runs outside the sandbox, as it would i
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import dataclasses
 import fcntl
+import math
 import os
 import pathlib
 import re
@@ -44,6 +46,17 @@ class BuildError(FarmError):
     """A build command failed or timed out. The message names its log."""
 
 
+class BuildTimeoutError(BuildError):
+    """A build command did not end in time."""
+
+
+class MissingToolError(MissingError):
+    """A compiler or build tool is not installed."""
+
+
+_deadline_s: contextvars.ContextVar[float] = contextvars.ContextVar("deadline_s", default=math.inf)
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Build:
     """One command that builds fuzz targets."""
@@ -66,8 +79,18 @@ def require_program(name: str, purpose: str, install: str) -> str:
     """Return the path of a program. Raise MissingError if it is not on PATH."""
     path = shutil.which(name)
     if path is None:
-        raise MissingError(f"{purpose} needs {name}, which is not on PATH: {install}")
+        raise MissingToolError(f"{purpose} needs {name}, which is not on PATH: {install}")
     return path
+
+
+@contextlib.contextmanager
+def until(deadline_s: float) -> Iterator[None]:
+    """End each build in this block at a monotonic time, unless its own timeout comes first."""
+    token = _deadline_s.set(deadline_s)
+    try:
+        yield
+    finally:
+        _deadline_s.reset(token)
 
 
 def log_of(build: Build, home: pathlib.Path) -> pathlib.Path:
@@ -82,6 +105,8 @@ def run(build: Build, home: pathlib.Path) -> str:
     """
     if "/" not in build.command[0]:
         require_program(build.command[0], f"building {build.name}", build.install)
+    left_s = max(_deadline_s.get() - time.monotonic(), 0)
+    build = dataclasses.replace(build, timeout_s=min(build.timeout_s, left_s))
     log = log_of(build, home)
     try:
         log.parent.mkdir(parents=True, exist_ok=True)
@@ -122,7 +147,7 @@ def first_error(output: str) -> str:
 
 def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> FarmError:
     if code is None:
-        return BuildError(
+        return BuildTimeoutError(
             f"the build of {build.name} did not end within {build.timeout_s:g} s: see its log {log}"
         )
     kind = MissingError if code == _NOT_FOUND else BuildError

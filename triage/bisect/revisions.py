@@ -98,6 +98,8 @@ class Export:
         self._clone = clone
         self._folder = folder
         self._below = below
+        self.scratch = folder / "scratch"
+        """A folder for results that the revisions share. It does not exist yet."""
 
     @contextlib.contextmanager
     def revision(self, commit: str) -> Iterator[pathlib.Path]:

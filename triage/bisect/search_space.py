@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import difflib
+import functools
 import pathlib
 import sys
 import time
@@ -22,6 +23,8 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project_folders import up_to_root
+from fuzzfarm.targets.toolkit.builds import MissingToolError
+from fuzzfarm.triage.bisect import native_revisions
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
@@ -37,6 +40,14 @@ Given = tuple[str | None, str | None, bool]
 Make = Callable[[str, float], Environment]
 """A function that builds a version's environment within a limit in seconds, or raises
 MissingError."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Source:
+    """The values of `--git` and `--build`."""
+
+    git: pathlib.Path | None
+    build: str | None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -79,6 +90,23 @@ class Ground:
 
 def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
     report(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
+
+
+def of_crash(
+    home: Home, crash: Crash, registry: Registry, given: Given, source: Source
+) -> Ground:
+    """Return the versions to search. A native target has no releases, so it needs no `--git`."""
+    selected, _ = _selected(crash, registry)
+    if native_revisions.is_native(selected):
+        builder = native_revisions.builder(home, crash, registry, selected, source.build)
+        return _of_native(builder, source.git or builder.root, given)
+    if source.build is not None:
+        raise FarmError(
+            "--build applies only to libFuzzer binaries, cargo-fuzz targets and Go packages: omit it"
+        )
+    if source.git is None:
+        return of_package(home, crash, registry, given)
+    return of_checkout(home, crash, registry, source.git, given)
 
 
 def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Ground:
@@ -152,57 +180,99 @@ def of_checkout(
     revision.
     """
     selected, found = _selected(crash, registry)
-    good, bad, pre = given
-    if pre:
-        raise FarmError("--pre applies only to released versions: omit it with --git")
-    if selected.subject.described is not None and git.is_dir():
-        git = pathlib.Path(up_to_root(str(git.resolve()))[-1])  # `.` may be the harness's folder
-    checkout = Revisions(git)
+    if selected.subject.described is not None:
+        git = _project_around(git)
+    history = _History(git, given)
     checkouts.require_tested_code(selected)
-    start = None if bad is None else checkout.commit(bad)
-    if start is not None and start not in checkout.commits:
-        checkout = Revisions(git, start)  # for example, on another branch
-    before = None if good is None else checkout.commit(good)
-    if before is not None and before not in checkout.commits:
-        raise FarmError(
-            f"--good {good} is not in the first-parent history of {bad or 'HEAD'}: "
-            f"name an ancestor, e.g. {bad or 'HEAD'}~10"
-        )
-    if start is None and found and selected.subject.package:
-        start = checkout.tagged(found, selected.subject.package)
-    subjects: dict[str, str] = {}
-
-    def written(commit: str) -> str:
-        if commit not in subjects:
-            subjects[commit] = checkout.subject(commit)
-        return f"{commit[:SHORT]} ({subjects[commit]})" if subjects[commit] else commit[:SHORT]
-
-    exports: list[Export] = []
-
-    @contextlib.contextmanager
-    def opened() -> Iterator[None]:
-        with checkout.exported() as export:
-            exports.append(export)
-            yield
+    if history.bad is None and found and selected.subject.package:
+        history.bad = history.checkout.tagged(found, selected.subject.package)
 
     def make(commit: str, limit_s: float) -> Environment:
-        with exports[-1].revision(commit) as source:
+        with history.revision(commit) as source:
             return checkouts.prepare(
                 home.envs, selected, source, commit, crash.example.requirements, limit_s
             )
 
-    over = f"git {checkout.name}"
-    return Ground(
-        over=over,
-        noun=f"revisions of {checkout.name}",
-        names=checkout.commits,
-        good=before,
-        bad=start,
-        look=_looking(home, crash, selected, make),
-        ledger=open_ledger(home, crash, over),
-        written=written,
-        opened=opened,
-    )
+    ledger = open_ledger(home, crash, history.over)
+    return history.ground(_looking(home, crash, selected, make), ledger)
+
+
+def _of_native(builder: native_revisions.Builder, git: pathlib.Path, given: Given) -> Ground:
+    history = _History(_project_around(git), given)
+
+    def look(commit: str, deadline_s: float) -> Attempt:
+        try:
+            with history.revision(commit) as source:
+                return builder.look(source, commit, history.scratch, deadline_s)
+        except MissingToolError:
+            raise
+        except MissingError as error:  # the revision is older than the project's folder
+            return Attempt(Verdict.SKIP, str(error))
+
+    ledger = open_ledger(builder.home, builder.crash, history.over)
+    ledger.key["build"] = builder.command
+    return history.ground(look, ledger)
+
+
+def _project_around(git: pathlib.Path) -> pathlib.Path:
+    """Return the project's root, because `--git .` may name the harness's folder."""
+    return pathlib.Path(up_to_root(str(git.resolve()))[-1]) if git.is_dir() else git
+
+
+class _History:
+    """The revisions of a checkout, with those that `--good` and `--bad` name."""
+
+    def __init__(self, git: pathlib.Path, given: Given) -> None:
+        good, bad, pre = given
+        if pre:
+            raise FarmError("--pre applies only to released versions: omit it with --git")
+        self.checkout = Revisions(git)
+        self.bad = None if bad is None else self.checkout.commit(bad)
+        if self.bad is not None and self.bad not in self.checkout.commits:
+            self.checkout = Revisions(git, self.bad)  # for example, on another branch
+        self.good = None if good is None else self.checkout.commit(good)
+        if self.good is not None and self.good not in self.checkout.commits:
+            raise FarmError(
+                f"--good {good} is not in the first-parent history of {bad or 'HEAD'}: "
+                f"name an ancestor, e.g. {bad or 'HEAD'}~10"
+            )
+        self.over = f"git {self.checkout.name}"
+        self._subject = functools.cache(self.checkout.subject)
+        self._exports: list[Export] = []
+
+    def ground(self, look: Callable[[str, float], Attempt], ledger: Ledger) -> Ground:
+        """Return the search space, in which `look` tests a revision."""
+        return Ground(
+            over=self.over,
+            noun=f"revisions of {self.checkout.name}",
+            names=self.checkout.commits,
+            good=self.good,
+            bad=self.bad,
+            look=look,
+            ledger=ledger,
+            written=self._written,
+            opened=self._opened,
+        )
+
+    @contextlib.contextmanager
+    def _opened(self) -> Iterator[None]:
+        """Clone the checkout for the duration of the search."""
+        with self.checkout.exported() as export:
+            self._exports.append(export)
+            yield
+
+    @property
+    def scratch(self) -> pathlib.Path:
+        """A folder that is removed when the search ends."""
+        return self._exports[-1].scratch
+
+    def revision(self, commit: str) -> contextlib.AbstractContextManager[pathlib.Path]:
+        """Check out a revision in the clone, and yield its folder."""
+        return self._exports[-1].revision(commit)
+
+    def _written(self, commit: str) -> str:
+        subject = self._subject(commit)
+        return f"{commit[:SHORT]} ({subject})" if subject else commit[:SHORT]
 
 
 def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:

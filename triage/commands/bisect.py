@@ -20,7 +20,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_result import Answer
-from fuzzfarm.triage.bisect.search_space import Ground, of_checkout, of_package
+from fuzzfarm.triage.bisect.search_space import Ground, Source, of_crash
 from fuzzfarm.triage.bisect.search_steps import Course
 from fuzzfarm.triage.text import safe
 
@@ -30,6 +30,7 @@ class _Options:
     """The options of the command."""
 
     git: pathlib.Path | None
+    build: str | None
     good: str | None
     bad: str | None
     pre: bool
@@ -45,6 +46,12 @@ class _Options:
     type=pathlib.Path,
     metavar="PATH",
     help="Search the commits of the git checkout at PATH instead of releases.",
+)
+@click.option(
+    "--build",
+    metavar="COMMAND",
+    help="Build a native target in each revision with this shell command, which runs in the "
+    "project's root (default: its command in pyproject.toml, or cargo, or go).",
 )
 @click.option(
     "--good",
@@ -79,6 +86,9 @@ def command(crash_id: str, **options: Any) -> int:
     With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that
     cannot be installed are skipped.
 
+    For a libFuzzer binary, a cargo-fuzz target or a Go package, it covers the project's history.
+    Each revision is built in a temporary clone, and skipped if the build fails.
+
     Exits with code 1 if the time limit stops the search. Run the command again to continue it.
     """
     asked = _Options(**options)
@@ -88,10 +98,7 @@ def command(crash_id: str, **options: Any) -> int:
     crash = crashes.load(store, crash_id)
     began_s = time.monotonic()
     given = (asked.good, asked.bad, asked.pre)
-    if asked.git is None:
-        ground = of_package(store, crash, discover(), given)
-    else:
-        ground = of_checkout(store, crash, discover(), asked.git, given)
+    ground = of_crash(store, crash, discover(), given, Source(asked.git, asked.build))
     course = ground.search(began_s + asked.seconds, lambda text: click.echo(safe(text), err=True))
     answer = _answer(crash, ground, course, asked)
     now_s = time.time()

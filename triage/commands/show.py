@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage import finding, plain_atheris
+from fuzzfarm.triage import finding, plain_atheris, plain_native
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
@@ -78,6 +78,7 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
         "folder": str(folder),
         "replay": replay_command(crash, home),
         "with atheris": plain_atheris.command(crash, folder / "input", pathlib.Path.cwd()),
+        "directly": plain_native.command(crash, folder / "input", pathlib.Path.cwd()),
     }
     for name, value in facts.items():
         if value:

@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import injection, input_sequences
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.triage import plain_native
 from fuzzfarm.triage.export import isolated
 from fuzzfarm.triage.export.function_calls import Call, call_of
 
@@ -96,6 +97,11 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
         raise FarmError(
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
+        )
+    if command := plain_native.command(crash, pathlib.Path("INPUT"), pathlib.Path.cwd()):
+        raise FarmError(
+            f"{crash.id} is a crash of native code, which has no pytest test: store it as a "
+            f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
         )
     if found.runs_named_code:
         return _named_case(crash, pattern, registry, home)

@@ -14,7 +14,7 @@ import shlex
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.triage import finding, plain_atheris
+from fuzzfarm.triage import finding, plain_atheris, plain_native
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.github.markdown import code, details, heading
@@ -222,7 +222,8 @@ def _replay(crash: Crash) -> str:
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
-        if command := plain_atheris.command(crash, pathlib.Path("input"), project_root()):
+        where = (crash, pathlib.Path("input"), project_root())
+        if command := plain_atheris.command(*where) or plain_native.command(*where):
             lines += ["# or, without fuzzfarm:", command]
     return "\n".join(lines)
 

@@ -1,0 +1,66 @@
+"""Determines which changed files affect a target that is compiled, such as a libFuzzer binary."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
+from fuzzfarm.targets.discovery.selection import Selected
+
+_CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_corpus"))
+
+
+def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.Path]:
+    """Return the absolute `files` that are the target's seeds, dictionary or options."""
+    subject = selected.subject
+    settings = subject.described.settings if subject.described else {}
+    paths = [*settings.get("seeds", ())]
+    paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
+    options = f"{pathlib.Path(settings.get('binary', '')).name}.options"
+    own = _resolved(paths)
+    return [file for file in files if file.name == options or any(map(file.is_relative_to, own))]
+
+
+def used(selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path) -> list[pathlib.Path]:
+    """Return the absolute `files` that may go into the target's binary.
+
+    A file counts unless it is known not to. The settings may list all `sources`, or the files that
+    the compiler has read (`compiled`), which settles it only for files in the same language.
+    """
+    settings = selected.subject.described.settings if selected.subject.described else {}
+    sources, compiled = (_resolved(settings.get(key, ())) for key in ("sources", "compiled"))
+    languages = {path.suffix for path in compiled} & {".rs", ".go"}
+    decisions = rulings.place(selected.found).parent.resolve()
+
+    def is_used(file: pathlib.Path) -> bool:
+        if any(map(file.is_relative_to, (*sources, *compiled))):
+            return True
+        if sources:
+            return file.name == "pyproject.toml"  # it holds the build command
+        if file.suffix in languages and file.name != "build.rs":
+            return file.suffix == ".go" and not file.exists()  # no other file has to change with it
+        path = file.relative_to(root)
+        kind = kind_of(path)
+        if kind is Kind.DATA and (file.is_relative_to(decisions) or _is_fuzzer_data(path)):
+            return False
+        if kind is Kind.CODE:  # only an arbitrary build command is likely to run Python
+            return "build_command" in settings
+        return kind in (Kind.ALL, Kind.DATA)
+
+    return [file for file in files if is_used(file)]
+
+
+def _is_fuzzer_data(path: pathlib.Path) -> bool:
+    """Return whether a file is a seed, a dictionary or the options of some fuzz target."""
+    folders = path.parts[:-1]
+    if path.suffix in (".dict", ".options") or path.name.endswith("_seed_corpus.zip"):
+        return True
+    is_go_seed = ("testdata", "fuzz") in zip(folders, folders[1:], strict=False)
+    return is_go_seed or any(it in _CORPORA or it.endswith("_seed_corpus") for it in folders)
+
+
+def _resolved(paths: Iterable[str]) -> set[pathlib.Path]:
+    return {pathlib.Path(path).resolve() for path in paths}

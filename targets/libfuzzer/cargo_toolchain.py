@@ -1,0 +1,108 @@
+"""Finds the Rust toolchain of a folder, and the compiler flags that the user has configured."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import re
+import shutil
+from collections.abc import Callable, Iterator
+from typing import Any, Final
+
+from fuzzfarm.targets.libfuzzer.cargo_folders import table_in
+from fuzzfarm.targets.toolkit import builds
+
+INSTALL: Final = "install Rust, for example with rustup"
+ENCODED: Final = "CARGO_ENCODED_RUSTFLAGS"
+SEPARATOR: Final = "\x1f"
+"""The character between the flags in `ENCODED`."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Toolchain:
+    """The facts about a Rust toolchain that decide how to build."""
+
+    release: str
+    host: str
+    """The target triple of this machine."""
+    sysroot: pathlib.Path
+
+    @property
+    def version(self) -> tuple[int, ...]:
+        """The major and minor version."""
+        return tuple(map(int, re.findall(r"\d+", self.release)[:2]))
+
+    @property
+    def has_address_sanitizer(self) -> bool:
+        """Whether the runtime of AddressSanitizer is there. Distributions may leave it out."""
+        libraries = self.sysroot / "lib" / "rustlib" / self.host / "lib"
+        return any(path.exists() for path in libraries.glob("librustc*_rt.asan.a"))
+
+
+def find(folder: pathlib.Path, name: str, home: pathlib.Path) -> Toolchain:
+    """Return the toolchain that cargo uses in a folder, which `rust-toolchain.toml` may choose.
+
+    `name` is the folder's name in messages. Raise FarmError if the compiler does not run.
+    """
+
+    def output(*command: str) -> str:
+        return builds.run(builds.Build(name, command, folder, {}, INSTALL, has_result=True), home)
+
+    return examined(output)
+
+
+def examined(output: Callable[..., str]) -> Toolchain:
+    """Return the toolchain, given a function that runs a command and returns its output."""
+    rustc = os.environ.get("RUSTC") or "rustc"
+    facts = dict(re.findall(r"^([\w ]+): (.+)$", output(rustc, "-vV"), re.MULTILINE))
+    sysroot = pathlib.Path(output(rustc, "--print", "sysroot").strip())
+    return Toolchain(facts.get("release", ""), facts.get("host", ""), sysroot)
+
+
+def has_cargo_fuzz() -> bool:
+    """Return whether cargo-fuzz is installed in one of the places where cargo looks for it."""
+    path = os.pathsep.join((os.environ.get("PATH", ""), str(_cargo_home() / "bin")))
+    return shutil.which("cargo-fuzz", path=path) is not None
+
+
+def user_flags(folder: pathlib.Path, host: str) -> list[str]:
+    """Return the compiler flags that a plain `cargo build` would use in a folder.
+
+    Setting RUSTFLAGS hides those of `.cargo/config.toml`, so a fuzzing build has to repeat them.
+    Tables for `cfg(...)` expressions are not evaluated, except for those that hold on any Linux.
+    """
+    if ENCODED in os.environ:
+        return [flag for flag in os.environ[ENCODED].split(SEPARATOR) if flag]
+    if "RUSTFLAGS" in os.environ:
+        return os.environ["RUSTFLAGS"].split()
+    configs = list(_configs(folder))[::-1]
+    targets = (host, "cfg(all())", "cfg(unix)", 'cfg(target_os = "linux")')
+    for_target = [table_in(config, "target", key) for key in targets for config in configs]
+    general = [table_in(config, "build") for config in configs]
+    general.append({"rustflags": os.environ.get("CARGO_BUILD_RUSTFLAGS")})
+    return _flags_in(for_target) or _flags_in(general)
+
+
+def _flags_in(tables: list[dict[str, Any]]) -> list[str]:
+    values = (table.get("rustflags") for table in tables)
+    lists = (value.split() if isinstance(value, str) else value for value in values)
+    return [str(flag) for flags in lists if isinstance(flags, list) for flag in flags]
+
+
+def _configs(folder: pathlib.Path) -> Iterator[dict[str, Any]]:
+    """Yield cargo's configuration files, the nearest first."""
+    import tomllib
+
+    parents = (*(it / ".cargo" for it in (folder, *folder.parents)), _cargo_home())
+    for parent in dict.fromkeys(parents):
+        for name in ("config", "config.toml"):
+            try:
+                yield tomllib.loads((parent / name).read_text(encoding="utf-8"))
+            except (OSError, ValueError):  # cargo itself reports an invalid file
+                continue
+            break
+
+
+def _cargo_home() -> pathlib.Path:
+    return pathlib.Path(os.environ.get("CARGO_HOME") or os.path.expanduser("~/.cargo"))  # noqa: PTH111 - never raises
