@@ -13,6 +13,7 @@ import click
 from fuzzfarm.harness import completion, line_coverage
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part
@@ -21,6 +22,7 @@ from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -29,6 +31,8 @@ TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
 _PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
+_NATIVE_TOOLS = {"cargo": "`cargo fuzz coverage`", "package": "`go test -cover`"}
+"""The coverage tools for the subjects of native targets."""
 MAX_FOLDER_NAME = 120
 """The maximum length of the name of an HTML report's folder."""
 
@@ -60,6 +64,7 @@ def command(
     """
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
+    selections = _without_native(selections, store)
     jobs = _jobs(selections, store)
     name = short_form(selections[0]) if len(selections) == 1 else "selections"
     pages = (html or store.root / "coverage" / _folder(name)).absolute()
@@ -92,6 +97,24 @@ def _as_selection(text: str) -> str:
     if _PARAMETRIZED.fullmatch(text):  # its parameters may contain spaces and quotes
         return f"pytest:tests@suite://{shlex.quote(text)}"
     return _WORKER.sub("", text)
+
+
+def _without_native(selections: tuple[str, ...], store: Home) -> tuple[str, ...]:
+    """Return the selections of Python code. Raise FarmError if there are only native targets."""
+    registry = discover()
+    reasons = {
+        text: f"{short_form(text)} is native code, and only Python code can be measured: run "
+        f"{_NATIVE_TOOLS.get(parse(text).subject or '', 'a build for llvm-cov')} on the inputs in "
+        f"{store.corpus(item.found.name, item.corpus)}"
+        for text in selections
+        for item in select([text], registry)
+        if engine_of(item.check).prepare is not None
+    }
+    if len(reasons) == len(selections):
+        raise FarmError(reasons[selections[0]])
+    for reason in reasons.values():
+        click.echo(f"left out: {reason}", err=True)
+    return tuple(text for text in selections if text not in reasons)
 
 
 def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:

@@ -8,6 +8,7 @@ the versions that `action.yml` pins.
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -105,9 +106,8 @@ class Github:
         for name, job in yaml.safe_load(workflow)["jobs"].items():
             context = {"needs": needs, "github": {"event_name": event}, "inputs": {}}
             matrix = job.get("strategy", {}).get("matrix", "")
-            lines = json.loads(filled(matrix, context))["include"] if matrix else [{}]
-            for line in lines:
-                label = line.get("name", name)
+            for line in _lines(matrix, context):
+                label = line.get("name", "-".join(map(str, line.values())) or name)
                 machine = Machine(self, self.folder / f"run-{self.run}" / label, project, event)
                 told = machine.steps(job["steps"], {}, None, {**context, "matrix": line})
                 done[label] = machine
@@ -115,6 +115,13 @@ class Github:
                 outputs = {key: filled(one, here) for key, one in job.get("outputs", {}).items()}
                 needs[name] = {"outputs": outputs}
         return done
+
+
+def _lines(matrix: str | dict, context: dict) -> list[dict]:
+    """Return the jobs of a matrix, which is an expression or a table of lists."""
+    if isinstance(matrix, dict):
+        return [dict(zip(matrix, it, strict=True)) for it in itertools.product(*matrix.values())]
+    return json.loads(filled(matrix, context))["include"] if matrix else [{}]
 
 
 class Machine:

@@ -8,9 +8,10 @@ from __future__ import annotations
 import os
 import pathlib
 import shutil
-import subprocess
 
 import pytest
+
+from fuzzfarm.harness.tests.farm import git
 
 TARGETS = ("frame", "header", "query", "range")
 BUG = "fields[2]"
@@ -190,11 +191,4 @@ def commit(root: pathlib.Path, message: str) -> str:
     """Commit all files, and return the commit's hash."""
     git(root, "add", "--all")
     git(root, "commit", "--quiet", "--allow-empty", "--message", message)
-    return git(root, "rev-parse", "HEAD")
-
-
-def git(root: pathlib.Path, *arguments: str) -> str:
-    """Run git in a repository, and return its output."""
-    command = ["git", "-c", "user.name=x", "-c", "user.email=x@x.example", *arguments]
-    done = subprocess.run(command, cwd=root, check=True, capture_output=True, text=True)
-    return done.stdout.strip()
+    return git(root, "rev-parse", "HEAD").strip()

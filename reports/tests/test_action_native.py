@@ -1,0 +1,42 @@
+"""The manual's nightly of a Rust server, played night by night."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from fuzzfarm.reports.tests.player import ROOT, Github
+from fuzzfarm.targets.libfuzzer.tests import rust_server
+from fuzzfarm.targets.libfuzzer.tests.rust_server import BUG, FIX, TARGETS, commit, edit, require
+from fuzzfarm.triage.tests.github_server import TOKEN, serving
+
+PAGE = (ROOT / "docs/rust.md").read_text(encoding="utf-8")
+WORKFLOW = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1]
+
+
+def test_the_nightly_has_four_targets_in_under_25_lines():
+    assert len(WORKFLOW.splitlines()) < 25
+    assert f"[{', '.join(TARGETS)}]" in WORKFLOW
+
+
+@pytest.mark.nightly
+def test_the_nightly_files_a_panic_and_closes_it_after_the_fix(tmp_path):
+    require("cargo", "clang")
+    server = rust_server.write(tmp_path / "server")
+    workflow = WORKFLOW.replace("}}.rs", "}}.rs --executions 3000")
+    with serving(repo="me/server", apps=frozenset({"farm-bot"})) as github:
+        hub = Github(tmp_path / "hub", github.url, TOKEN, github.repo)
+        commit(server, "Begin")
+        night = hub.play(server, workflow)
+        assert list(night) == list(TARGETS)
+        assert [name for name in night if night[name].failed] == ["header"], night["frame"].log
+        (issue,) = github.issues.values()
+        for text in ("index out of bounds", "src/lib.rs", "cargo fuzz run header input"):
+            assert text in issue["body"]
+
+        edit(server / "src/lib.rs", BUG, FIX)
+        commit(server, "Fix")
+        header = hub.play(server, workflow.replace(", ".join(TARGETS), "header"))["header"]
+        assert (header.failed, header.outputs["corpus"]) == (False, "restored"), header.log
+        assert [issue["state"] for issue in github.issues.values()] == ["closed"]
